@@ -12,11 +12,24 @@ def _entry(data: bytes) -> List[Tuple[str, str]]:
 
 
 DEMO = LabDemo(
-    what="a replicated log", sessions=False, load=(),
-    reads={"LEDGER": ""}, writes={"PROPOSE": "COMMAND"}, entry=_entry,
-    columns=[Column("term", width=5), Column("commit", needs=44),
-             Column("applied", needs=54)],
-    requirements=[Requirement("replication/8a", "PROPOSED_OK", "propose|answer")],
+    what="a replicated log",
+    sessions=False,
+    load=(),
+    reads={"LEDGER": ""},
+    writes={"PROPOSE": "COMMAND"},
+    entry=_entry,
+    columns=[
+        Column("term", width=5),
+        Column("commit", needs=44),
+        Column("applied", needs=54),
+    ],
+    requirements=[
+        Requirement("replication/8a", "PROPOSED_OK", "propose|answer")
+    ],
     formats={
-        "PROPOSE": lambda reply: "applied at index {}, in term {}".format(*reply),
-        "LEDGER": lambda reply: f"commands applied: {reply[0]}"})
+        "PROPOSE": lambda reply: "applied at index {}, in term {}".format(
+            *reply
+        ),
+        "LEDGER": lambda reply: f"commands applied: {reply[0]}",
+    },
+)

@@ -129,7 +129,8 @@ def committed(text: str, names: str) -> Condition:
 def on_majority(text: str) -> Condition:
     """More than half of the nodes hold an entry with the text."""
     return lambda state: len(state.nodes) < 2 * sum(
-        any(entry.text == text for entry in node.log) for node in state.nodes.values())
+        any(entry.text == text for entry in node.log)
+        for node in state.nodes.values())
 
 
 def group_has_shards(group: int, count: int) -> Condition:

@@ -11,12 +11,12 @@ class LoadKey:
     """Its value is a number that rises with every write."""
 
     name: str
-    writes: int = 0        # that were acknowledged
-    highest: int = 0       # number that was sent or read
+    writes: int = 0  # that were acknowledged
+    highest: int = 0  # number that was sent or read
     acknowledged: int = 0  # the value of the latest acknowledged write
     # Writes without a reply may still take effect after later ones.
     unanswered: Set[int] = field(default_factory=set)
-    loss: str = ""         # the first evidence of one
+    loss: str = ""  # the first evidence of one
 
     def next_number(self) -> int:
         self.highest += 1
@@ -29,15 +29,28 @@ class LoadKey:
         self.writes += 1
 
     def check(self, reply: Any) -> int:
-        """Takes the reply to a read. Returns its number, or 0 if it has none."""
-        is_number = isinstance(reply, int) or \
-            isinstance(reply, bytes) and reply.isdigit() and len(reply) < 20
+        """Takes the reply to a read. Returns its number, or else 0."""
+        is_number = (
+            isinstance(reply, int)
+            or isinstance(reply, bytes)
+            and reply.isdigit()
+            and len(reply) < 20
+        )
         value = int(reply) if is_number else 0
         if value in self.unanswered:
             self.unanswered.remove(value)
             self.acknowledged = min(self.acknowledged, value)
         if value < self.acknowledged and not self.loss:
-            found = value if is_number else "missing" if reply is None else "not a number"
-            self.loss = f"{self.name} was {found} after {self.acknowledged} was acknowledged"
+            found = (
+                value
+                if is_number
+                else "missing"
+                if reply is None
+                else "not a number"
+            )
+            self.loss = (
+                f"{self.name} was {found} after {self.acknowledged} was "
+                "acknowledged"
+            )
         self.highest = max(self.highest, value)
         return value

@@ -26,19 +26,25 @@ Stages = Mapping[str, Tuple[pathlib.Path, Mapping[str, bytes]]]
 
 
 class Code:
-    def __init__(self, requirements: Sequence[Requirement], authors: Sequence[Stages]):
+    def __init__(
+        self, requirements: Sequence[Requirement], authors: Sequence[Stages]
+    ):
         """The nodes run the authors' code in turn."""
         self._authors = authors
         self.unwritten: List[Requirement] = []
         for stages in authors:
             for folder, (_, files) in stages.items():
-                self.unwritten += _unwritten(requirements, name_of(folder), files)
+                self.unwritten += _unwritten(
+                    requirements, name_of(folder), files
+                )
 
     def missing_for(self, words: Sequence[str]) -> Optional[Requirement]:
         """The last unwritten step that a command needs."""
         line = " ".join(re.sub(r"\s", "_", word) or "_" for word in words)
         for requirement in reversed(self.unwritten):
-            if re.match(f"(?:{requirement.commands})(?: |$)", line, re.IGNORECASE):
+            if re.match(
+                f"(?:{requirement.commands})(?: |$)", line, re.IGNORECASE
+            ):
                 return requirement
         return None
 
@@ -47,7 +53,9 @@ class Code:
         only call of node_fatal that can have printed the text."""
         stages = self._authors[(node - 1) % len(self._authors)]
         calls = _fatal_calls(stages, text)
-        places = Sources(stages).places(f"{text} {calls[0]}" if len(calls) == 1 else text)
+        places = Sources(stages).places(
+            f"{text} {calls[0]}" if len(calls) == 1 else text
+        )
         return places[0] if places else None
 
 
@@ -65,16 +73,23 @@ def _fatal_calls(stages: Stages, text: str) -> List[str]:
     return calls
 
 
-def _unwritten(requirements: Sequence[Requirement], lab: str,
-               files: Mapping[str, bytes]) -> List[Requirement]:
-    """The lab's steps after the last one whose name the code uses. Code that is
-    further along may do without a name, for example in a `default:` case."""
+def _unwritten(
+    requirements: Sequence[Requirement], lab: str, files: Mapping[str, bytes]
+) -> List[Requirement]:
+    """The lab's steps after the last one whose name the code uses. Code that
+    is further along may do without a name, as in a `default:` case."""
     names: Set[str] = set()
     for file, content in files.items():
         if file.endswith(".c"):
-            names.update(re.findall(r"\w+", without_comments(content.decode(errors="replace"))))
+            names.update(
+                re.findall(
+                    r"\w+", without_comments(content.decode(errors="replace"))
+                )
+            )
     unwritten: List[Requirement] = []
     for requirement in requirements:
         if names and requirement.step.startswith(f"{lab}/"):
-            unwritten = [] if requirement.name in names else [*unwritten, requirement]
+            unwritten = (
+                [] if requirement.name in names else [*unwritten, requirement]
+            )
     return unwritten

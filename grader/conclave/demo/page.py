@@ -18,9 +18,16 @@ def _part(name: str) -> str:
 
 
 def live_page(title: str) -> str:
-    parts = {"TITLE": html.escape(title),
-             "STYLE": _part("common.css") + picture.stylesheet() + _part("live.css"),
-             "SCRIPT": bundle(_PARTS / "redraw.js")
-             + timeline.script("legend.js", "cluster.js", "facts.js", "live.js")}
-    return re.sub(r"@(TITLE|STYLE|SCRIPT)@", lambda found: parts[found[1]],
-                  _part("live.html"))
+    parts = {
+        "TITLE": html.escape(title),
+        "STYLE": _part("common.css")
+        + picture.stylesheet()
+        + _part("live.css"),
+        "SCRIPT": bundle(_PARTS / "redraw.js")
+        + timeline.script("legend.js", "cluster.js", "facts.js", "live.js"),
+    }
+    return re.sub(
+        r"@(TITLE|STYLE|SCRIPT)@",
+        lambda found: parts[found[1]],
+        _part("live.html"),
+    )

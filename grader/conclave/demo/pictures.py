@@ -19,123 +19,218 @@ from .traffic import SHOWN_US, Traffic
 from .watch import Watch
 from .words import brief
 
-_TABLES_HEIGHT = 492   # beside the ring; more has to be scrolled
-_LEAST_KEYS = 2        # rows that stay, however full the tables are
+_TABLES_HEIGHT = 492  # beside the ring; more has to be scrolled
+_LEAST_KEYS = 2  # rows that stay, however full the tables are
 _CELL_CHARACTERS = 12  # of a log entry
 _LINE_CHARACTERS = 12  # in a node's box
 
 
 class Pictures:
-    def __init__(self, watch: Watch, sight: Sight, traffic: Traffic, pace: Pace):
+    def __init__(
+        self, watch: Watch, sight: Sight, traffic: Traffic, pace: Pace
+    ):
         self._watch = watch
         self._sight = sight
         self._traffic = traffic
         self._pace = pace
 
-    def draw(self, scene: Scene, requests: Sequence[Request]) -> Dict[str, str]:
+    def draw(
+        self, scene: Scene, requests: Sequence[Request]
+    ) -> Dict[str, str]:
         """SVG elements, by the name of their tab."""
         groups = self._watch.groups
         if len(groups) == 1:
-            name = "Cluster" if len(scene.ids) <= picture.MAX_RING_NODES else "Tables"
-            return {name: self._draw(self._view(scene, scene.ids), scene.ids, requests)}
-        drawn = {"All groups": self._draw(self._groups_view(scene), scene.ids, requests)}
+            name = (
+                "Cluster"
+                if len(scene.ids) <= picture.MAX_RING_NODES
+                else "Tables"
+            )
+            return {
+                name: self._draw(
+                    self._view(scene, scene.ids), scene.ids, requests
+                )
+            }
+        drawn = {
+            "All groups": self._draw(
+                self._groups_view(scene), scene.ids, requests
+            )
+        }
         for group, ids in groups.items():
-            drawn[f"Group {group}"] = self._draw(self._view(scene, ids), ids, requests)
+            drawn[f"Group {group}"] = self._draw(
+                self._view(scene, ids), ids, requests
+            )
         return drawn
 
-    def _draw(self, view: View, ids: Sequence[int], requests: Sequence[Request]) -> str:
+    def _draw(
+        self, view: View, ids: Sequence[int], requests: Sequence[Request]
+    ) -> str:
         """Adds as many of these nodes' latest keys and requests as fit."""
-        keys = [[key, value, f"node {node}"] for (key, value, *_), node in zip(
-            self._sight.said("keys") or (), self._sight.said("keys_at") or ()) if node in ids]
+        keys = [
+            [key, value, f"node {node}"]
+            for (key, value, *_), node in zip(
+                self._sight.said("keys") or (),
+                self._sight.said("keys_at") or (),
+            )
+            if node in ids
+        ]
         keys.sort(key=lambda row: [*self._watch.keys, row[0]].index(row[0]))
-        clients = [(request.node, " ".join(request.words),
-                    brief(request.outcome)) for request in requests if request.node in ids]
+        clients = [
+            (request.node, " ".join(request.words), brief(request.outcome))
+            for request in requests
+            if request.node in ids
+        ]
         panels = view["panels"]
-        count = max([len(keys), *(self._watch.health[node].told.get("keys") or 0
-                                  for node in self._sight.said("keys_at") or ())])
+        count = max(
+            [
+                len(keys),
+                *(
+                    self._watch.health[node].told.get("keys") or 0
+                    for node in self._sight.said("keys_at") or ()
+                ),
+            ]
+        )
         while True:
             view["clients"] = clients
-            header = [f"{len(keys)} of {count} keys" if len(keys) < count else "key",
-                      "value", "as seen by"]
-            view["panels"] = [*panels, [header, *sorted(keys)]] if keys else panels
+            header = [
+                f"{len(keys)} of {count} keys" if len(keys) < count else "key",
+                "value",
+                "as seen by",
+            ]
+            view["panels"] = (
+                [*panels, [header, *sorted(keys)]] if keys else panels
+            )
             if tables.draw(view)[0] <= _TABLES_HEIGHT:
                 break
-            if len(clients) > 1 or clients and clients[0][2]:  # The console has it too.
+            if (
+                len(clients) > 1 or clients and clients[0][2]
+            ):  # The console has it too.
                 clients.pop(0)
             elif len(keys) > _LEAST_KEYS:
                 keys.pop()
             else:
                 break
-        view["has_tables"] = bool(view["has_logs"] or view["panels"] or self._watch.lab.commands)
+        view["has_tables"] = bool(
+            view["has_logs"] or view["panels"] or self._watch.lab.commands
+        )
         return picture.draw(view)
 
     def _view(self, scene: Scene, ids: Sequence[int]) -> View:
         tails = {tail["id"]: tail for tail in self._sight.said("tails") or ()}
         nodes = [self._node(scene, node, tails.get(node, {})) for node in ids]
         sides = (self._sight.said("sides") or [[0, []]])[-1][1]
-        messages = [message for message in self._traffic.messages(self._sight.now_us())
-                    if set(message["link"]) <= set(ids)]
-        # Without a leader, all links may be busy, and their labels would overlap.
-        shown = messages if self._watch.lab.leader else messages[-2 * len(ids):]
+        messages = [
+            message
+            for message in self._traffic.messages(self._sight.now_us())
+            if set(message["link"]) <= set(ids)
+        ]
+        # Without a leader, all links may be busy, and labels would overlap.
+        shown = (
+            messages if self._watch.lab.leader else messages[-2 * len(ids):]
+        )
         return View(
-            nodes=nodes, delivered=[], clients=[], leader=0, has_tables=True,
-            messages=shown, legend=self._legend(shown != messages),
-            sides=sides if len(sides) > 1 else [], cuts=sorted(scene.faults.having("cut")),
+            nodes=nodes,
+            delivered=[],
+            clients=[],
+            leader=0,
+            has_tables=True,
+            messages=shown,
+            legend=self._legend(shown != messages),
+            sides=sides if len(sides) > 1 else [],
+            cuts=sorted(scene.faults.having("cut")),
             link_notes=_link_notes(scene, {node: [node] for node in ids}),
-            panels=[[panel.header, *panel.rows] for panel in scene.overview.panels],
-            has_logs=bool(tails), log_notes=_log_notes(nodes))
+            panels=[
+                [panel.header, *panel.rows] for panel in scene.overview.panels
+            ],
+            has_logs=bool(tails),
+            log_notes=_log_notes(nodes),
+        )
 
     def _legend(self, is_sample: bool) -> str:
         if is_sample or self._sight.said("is_sample"):
             return "Many messages: only a sample is shown."
         if self._pace.link_ms:
-            return f"Dashed: in flight. Clocks at 1/{self._pace.slow} speed, " \
+            return (
+                f"Dashed: in flight. Clocks at 1/{self._pace.slow} speed, "
                 f"links {self._pace.link_ms} ms."
-        return f"Messages of the last {SHOWN_US / 1e6:g} s. Dashed: not delivered."
+            )
+        seconds = SHOWN_US / 1e6
+        return f"Messages of the last {seconds:g} s. Dashed: not delivered."
 
     def _node(self, scene: Scene, node: int, tail: Dict[str, Any]) -> NodeView:
         role, entries = scene.role(node), tail.get("entries", [])
         return NodeView(
-            id=node, role="up" if role == "none" else role, term=scene.health[node].term,
-            lines=self._lines(scene, node), timer=(), syncs=None, indexes=(),
-            commit=tail.get("commit", 0), base=tail.get("snapshot", 0),
+            id=node,
+            role="up" if role == "none" else role,
+            term=scene.health[node].term,
+            lines=self._lines(scene, node),
+            timer=(),
+            syncs=None,
+            indexes=(),
+            commit=tail.get("commit", 0),
+            base=tail.get("snapshot", 0),
             log=[(index, index, term) for index, term, _ in entries],
             commands=[_cell_text(text) for _, _, text in entries],
-            ineffective=tail.get("ineffective", ()))
+            ineffective=tail.get("ineffective", ()),
+        )
 
     def _lines(self, scene: Scene, node: int) -> List[str]:
         health, lab = scene.health[node], self._watch.lab
         if node in scene.crashes:
             place = scene.crashes[node]
-            return ["crashed", place] if len(place) <= _LINE_CHARACTERS \
-                else textwrap.wrap(place.replace(":", " line\N{NO-BREAK SPACE}"),
-                                   _LINE_CHARACTERS, break_long_words=False)
+            return (
+                ["crashed", place]
+                if len(place) <= _LINE_CHARACTERS
+                else textwrap.wrap(
+                    place.replace(":", " line\N{NO-BREAK SPACE}"),
+                    _LINE_CHARACTERS,
+                    break_long_words=False,
+                )
+            )
         if scene.states[node] != "up" or not health.answers:
             return []
         term = f"{lab.term} {health.term}"
         if health.role == lab.leader and not health.serves:
             return [term, "unconfirmed"]
         if not lab.is_elected:
-            return [f"{name} {value}" for name, value in health.told.items()
-                    if value is not None][:2]
+            return [
+                f"{name} {value}"
+                for name, value in health.told.items()
+                if value is not None
+            ][:2]
         if health.role != "follower":
             votes = self._traffic.votes(health.term, node)
             return [term, "1 vote" if votes == 1 else f"{votes} votes"]
-        chosen = ", ".join(map(str, self._traffic.voted_for(health.term, node)))
-        return [term, chosen and (f"voted: {chosen}" if "," in chosen else f"voted for {chosen}")]
+        chosen = ", ".join(
+            map(str, self._traffic.voted_for(health.term, node))
+        )
+        return [
+            term,
+            chosen
+            and (
+                f"voted: {chosen}" if "," in chosen else f"voted for {chosen}"
+            ),
+        ]
 
     def _groups_view(self, scene: Scene) -> View:
-        """A box stands for a group, and an arrow for a message between groups."""
+        """A box is a group, and an arrow is a message between groups."""
         view, groups = self._view(scene, scene.ids), self._watch.groups
         view["unit"], view["has_logs"], view["sides"] = "group", False, []
         view["nodes"] = [self._group(scene, group) for group in groups]
         for message in view["messages"]:
-            message["link"] = [self._watch.group_of(node) for node in message["link"]]
-        view["messages"] = [message for message in view["messages"]
-                            if len(set(message["link"])) > 1]
+            message["link"] = [
+                self._watch.group_of(node) for node in message["link"]
+            ]
+        view["messages"] = [
+            message
+            for message in view["messages"]
+            if len(set(message["link"])) > 1
+        ]
         cut = set(scene.faults.having("cut"))
-        view["cuts"] = [(one, other) for one, other in itertools.permutations(groups, 2)
-                        if cut.issuperset(itertools.product(groups[one], groups[other]))]
+        view["cuts"] = [
+            (one, other)
+            for one, other in itertools.permutations(groups, 2)
+            if cut.issuperset(itertools.product(groups[one], groups[other]))
+        ]
         view["link_notes"] = _link_notes(scene, groups)
         return view
 
@@ -143,10 +238,25 @@ class Pictures:
         ids, leader = self._watch.groups[group], self._watch.leader(group)
         up = sum(scene.states[node] == "up" for node in ids)
         return NodeView(
-            id=group, role="led" if leader else "waiting" if up else "down", term=None,
-            lines=[f"by node {leader}" if leader else "for a leader" if up else "",
-                   f"{up} of {len(ids)} up"],
-            timer=(), syncs=None, indexes=(), commit=0, base=0, log=(), commands=())
+            id=group,
+            role="led" if leader else "waiting" if up else "down",
+            term=None,
+            lines=[
+                f"by node {leader}"
+                if leader
+                else "for a leader"
+                if up
+                else "",
+                f"{up} of {len(ids)} up",
+            ],
+            timer=(),
+            syncs=None,
+            indexes=(),
+            commit=0,
+            base=0,
+            log=(),
+            commands=(),
+        )
 
 
 def _cell_text(entry: str) -> str:
@@ -157,7 +267,7 @@ def _cell_text(entry: str) -> str:
         return text or "no-op"
     value = value.replace(" = ", "=")
     room = max(4, _CELL_CHARACTERS - len(value) - 1)
-    return f"{key if len(key) <= room else key[:room - 1] + '…'}={value}"
+    return f"{key if len(key) <= room else key[: room - 1] + '…'}={value}"
 
 
 def _log_notes(nodes: Sequence[NodeView]) -> List[str]:
@@ -166,22 +276,38 @@ def _log_notes(nodes: Sequence[NodeView]) -> List[str]:
         notes.append("Faded: as last seen.")
     if any(node["ineffective"] for node in nodes):
         notes.append("Struck out: it changed no key.")
-    snapshots = [f"node {node['id']} up to {node['base']}" for node in nodes if node["base"]]
-    return [" ".join(notes), f"Snapshots: {', '.join(snapshots)}." if snapshots else ""]
+    snapshots = [
+        f"node {node['id']} up to {node['base']}"
+        for node in nodes
+        if node["base"]
+    ]
+    return [
+        " ".join(notes),
+        f"Snapshots: {', '.join(snapshots)}." if snapshots else "",
+    ]
 
 
-def _link_notes(scene: Scene, boxes: Dict[int, List[int]]) -> List[Tuple[int, int, str]]:
+def _link_notes(
+    scene: Scene, boxes: Dict[int, List[int]]
+) -> List[Tuple[int, int, str]]:
     """The faults between two boxes, other than a complete cut."""
     notes = []
     for one, other in itertools.combinations(boxes, 2):
-        ways = [[scene.faults.now[link] for link in itertools.product(boxes[a], boxes[b])]
-                for a, b in ((one, other), (other, one))]
+        ways = [
+            [
+                scene.faults.now[link]
+                for link in itertools.product(boxes[a], boxes[b])
+            ]
+            for a, b in ((one, other), (other, one))
+        ]
         if any(all("cut" in faults for faults in way) for way in ways):
             continue
         texts = [_fault_text(faults) for faults in itertools.chain(*ways)]
         if any(texts):
             is_partial = len(texts) > 2 and len(set(texts)) > 1
-            notes.append((one, other, ("partly " if is_partial else "") + max(texts)))
+            notes.append(
+                (one, other, ("partly " if is_partial else "") + max(texts))
+            )
     return notes
 
 

@@ -1,7 +1,8 @@
-"""The commands that the prompt passes to the nodes, and their replies in words."""
+"""Passes typed commands to the nodes, and formats their replies."""
 
 from __future__ import annotations
 
+import asyncio
 from collections import deque
 from typing import Any, Callable, Deque, Dict, List, Sequence
 
@@ -14,20 +15,29 @@ from .words import Refused, shown
 
 _KEPT_REQUESTS = 3
 _LIST_S = 2.0  # for a node to list its commands
+_EXIT_S = 0.2  # for a crash to be reported before the next command runs
 _IDEMPOTENT = "SET", "MSET", "SADD", "SHARD"
 
 
 class PromptClient:
-    def __init__(self, cluster: DemoCluster, watch: Watch, code: Code,
-                 on_success: Callable[[List[str]], None]):
+    def __init__(
+        self,
+        cluster: DemoCluster,
+        watch: Watch,
+        code: Code,
+        on_success: Callable[[List[str]], None],
+    ):
         self._cluster = cluster
         self._watch = watch
         self._lab = watch.lab
         self._code = code
         self._on_success = on_success
-        self._is_write: Dict[str, bool] = {}  # for each command that the nodes list
-        self.follower = Follower(watch.addresses, watch.lab, watch.server_for,
-                                 cluster.pace.slow)
+        self._is_write: Dict[
+            str, bool
+        ] = {}  # for each command that the nodes list
+        self.follower = Follower(
+            watch.addresses, watch.lab, watch.server_for, cluster.pace.slow
+        )
         self.requests: Deque[Request] = deque(maxlen=_KEPT_REQUESTS)
 
     @property
@@ -45,30 +55,48 @@ class PromptClient:
             except BROKEN:
                 continue
             line.close()
-            for name, _, flags, *_ in listed if isinstance(listed, list) else ():
+            for name, _, flags, *_ in (
+                listed if isinstance(listed, list) else ()
+            ):
                 self._is_write[name.decode().upper()] = b"write" in flags
 
     def require_steps(self, words: Sequence[str], advice: str = "") -> None:
         """Raises Refused if the command needs code that is not written."""
         missing = self._code.missing_for(words)
         if missing:
-            raise Refused(f"this `{words[0].lower()}` needs step {missing.step}, which seems "
-                          f"unwritten: the code does not use {missing.name} yet{advice}")
+            raise Refused(
+                f"this `{words[0].lower()}` needs step {missing.step}, "
+                "which seems unwritten: "
+                f"the code does not use {missing.name} yet{advice}"
+            )
 
     async def ask(self, words: List[str]) -> str:
         """Sends a command to the leader. Raises Refused."""
-        self.require_steps(words, f". `@leader {words[0].lower()} ...` sends it anyway")
+        self.require_steps(
+            words, f". `@leader {words[0].lower()} ...` sends it anyway"
+        )
         request = Request(words)
         name = words[0].upper()
         is_write = name in self._lab.writes or self._is_write.get(name)
         try:
             text = f"{await self._send(request)}   (node {request.node})"
         except NoAnswer as error:
-            doubt = "; it may still take effect" if is_write and request.is_in_doubt else ""
+            doubt = (
+                "; it may still take effect"
+                if is_write and request.is_in_doubt
+                else ""
+            )
             return f"{error}{doubt}; {self._advice(request)}"
-        if is_write and request.is_in_doubt and not request.has_session \
-                and name not in _IDEMPOTENT:
-            text += "\nit was sent again without a session, so it may have run more than once"
+        if (
+            is_write
+            and request.is_in_doubt
+            and not request.has_session
+            and name not in _IDEMPOTENT
+        ):
+            text += (
+                "\nit was sent again without a session, so it may have run "
+                "more than once"
+            )
         return text
 
     async def ask_one(self, node: int, words: List[str]) -> str:
@@ -76,6 +104,7 @@ class PromptClient:
         try:
             return await self._send(request)
         except NoAnswer as error:
+            await asyncio.sleep(_EXIT_S)
             if self._watch.lacks_majority(node):
                 return f"{error}; it cannot reach a majority"
             return str(error)
@@ -83,8 +112,11 @@ class PromptClient:
     async def _send(self, request: Request) -> str:
         self.requests.append(request)
         try:
-            reply = await (self.follower.ask_one(request) if request.node
-                           else self.follower.ask(request))
+            reply = await (
+                self.follower.ask_one(request)
+                if request.node
+                else self.follower.ask(request)
+            )
             request.outcome = self._format(request.words, reply)
         finally:
             request.outcome = request.outcome or "no answer"
@@ -93,13 +125,22 @@ class PromptClient:
         return request.outcome
 
     def _format(self, words: Sequence[str], reply: Any) -> str:
-        formatter = self._lab.formats.get(" ".join(words).upper()) \
-            or self._lab.formats.get(words[0].upper())
-        return formatter(reply) if formatter and isinstance(reply, list) else shown(reply)
+        formatter = self._lab.formats.get(
+            " ".join(words).upper()
+        ) or self._lab.formats.get(words[0].upper())
+        return (
+            formatter(reply)
+            if formatter and isinstance(reply, list)
+            else shown(reply)
+        )
 
     def _advice(self, request: Request) -> str:
-        if any(self._cluster.faults.now.values()) or \
-                not all(map(self._watch.is_up, self._cluster.ids)):
+        if any(self._cluster.faults.now.values()) or not all(
+            map(self._watch.is_up, self._cluster.ids)
+        ):
             return self._lab.advice
         node = request.node or 1
-        return f"all nodes are running and connected; `log {node}` shows node {node}'s output"
+        return (
+            "all nodes are running and connected; "
+            f"`log {node}` shows node {node}'s output"
+        )

@@ -1,8 +1,8 @@
 """Polls the nodes, and decides who leads.
 
 Each node answers from its own state, so polling adds no log entry and no
-message. A Raft leader is *confirmed* if a majority of the voters name it in its
-term, over links that work.
+message. A Raft leader is *confirmed* if a majority of the voters name it in
+its term, over links that work.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from .lab import LabDemo
 from .overview import NodeReport, Overview
 
 _STATUS_S = 0.6  # for a node to answer from its own state
-_PROBE_S = 1.0   # a course's own lab may have a probe that asks other nodes
+_PROBE_S = 1.0  # a course's own lab may have a probe that asks other nodes
 
 
 @dataclass
@@ -28,10 +28,10 @@ class Health:
     role: str = ""
     term: int = 0
     leader: int = 0
-    serves: bool = False           # it is a confirmed leader, or needs none
+    serves: bool = False  # it is a confirmed leader, or needs none
     told: Dict[str, Any] = field(default_factory=dict)  # of the lab's columns
-    commit: int = 0                # entries; 0: it has no log
-    took_ms: float = 0.0           # its answer to the lab's probe
+    commit: int = 0  # entries; 0: it has no log
+    took_ms: float = 0.0  # its answer to the lab's probe
     report: Optional[NodeReport] = None
 
 
@@ -39,17 +39,18 @@ class Health:
 class Watch:
     addresses: Dict[int, str]
     lab: LabDemo
-    is_up: Callable[[int], bool]   # whether a node can answer at all
+    is_up: Callable[[int], bool]  # whether a node can answer at all
     are_linked: Callable[[int, int], bool] = lambda one, other: True
-    spares: Sequence[int] = ()     # nodes that start without a vote
+    spares: Sequence[int] = ()  # nodes that start without a vote
     slow: int = 1
     health: Dict[int, Health] = field(default_factory=dict)
     overview: Overview = field(default_factory=Overview)
     keys: List[str] = field(default_factory=list)  # written last, latest first
 
     def __post_init__(self) -> None:
-        self._lines = {node: Line(address)
-                       for node, address in self.addresses.items()}
+        self._lines = {
+            node: Line(address) for node, address in self.addresses.items()
+        }
         self._lock = asyncio.Lock()
         self.health = {node: Health() for node in self.addresses}
         self.groups: Dict[int, List[int]] = {}
@@ -62,16 +63,23 @@ class Watch:
     def in_turn(self) -> List[List[int]]:
         """The other nodes, and then the leaders. A busy leader that was asked
         first would seem to be behind its own followers."""
-        return [[node for node, health in self.health.items()
-                 if (health.role == self.lab.leader) == leads]
-                for leads in (False, True)]
+        return [
+            [
+                node
+                for node, health in self.health.items()
+                if (health.role == self.lab.leader) == leads
+            ]
+            for leads in (False, True)
+        ]
 
     async def look(self) -> None:
         """Replaces `health` and `overview`."""
         async with self._lock:
             latest = dict(self.health)
             for nodes in self.in_turn():
-                latest.update(zip(nodes, await asyncio.gather(*map(self._ask, nodes))))
+                latest.update(
+                    zip(nodes, await asyncio.gather(*map(self._ask, nodes)))
+                )
         self.health = latest
         reports = {}
         for node, health in latest.items():
@@ -87,8 +95,10 @@ class Watch:
             return silent
         statuses = [words for words in (["STATUS"], self.lab.details) if words]
         try:
-            replies = await self._lines[node].ask_all(_STATUS_S, [
-                *statuses, *map(self._with_keys, self.lab.overview_commands)])
+            replies = await self._lines[node].ask_all(
+                _STATUS_S,
+                [*statuses, *map(self._with_keys, self.lab.overview_commands)],
+            )
         except BROKEN:
             return silent
         status: Dict[str, Any] = {}
@@ -99,107 +109,173 @@ class Watch:
         serves, answer = await self._probe(node, status)
         report = None
         if all(isinstance(reply, list) for reply in replies):
-            report = NodeReport(_number(status.get("group")),
-                                _number(status.get("applied")), serves, replies)
+            report = NodeReport(
+                _number(status.get("group")),
+                _number(status.get("applied")),
+                serves,
+                replies,
+            )
         columns = {}
         for column in self.lab.columns:
             if column.derive:
-                columns[column.name] = column.derive(replies) if report else None
+                columns[column.name] = (
+                    column.derive(replies) if report else None
+                )
             else:
-                columns[column.name] = answer if column.is_probe \
+                columns[column.name] = (
+                    answer
+                    if column.is_probe
                     else status.get(column.field or column.name)
+                )
         return Health(
-            True, str(status.get("role", "?")), _number(status.get("term")),
-            _number(status.get("leader")), serves, columns,
-            _number(status.get("commit")), 1000 * (loop.time() - began_s), report)
+            True,
+            str(status.get("role", "?")),
+            _number(status.get("term")),
+            _number(status.get("leader")),
+            serves,
+            columns,
+            _number(status.get("commit")),
+            1000 * (loop.time() - began_s),
+            report,
+        )
 
     def _with_keys(self, words: Sequence[str]) -> List[str]:
-        return [one for word in words
-                for one in (sorted(self.keys[:2]) if word == "{keys}" else [word])]
+        return [
+            one
+            for word in words
+            for one in (sorted(self.keys[:2]) if word == "{keys}" else [word])
+        ]
 
-    async def _probe(self, node: int, status: Dict[str, Any]
-                     ) -> Tuple[bool, Optional[int]]:
+    async def _probe(
+        self, node: int, status: Dict[str, Any]
+    ) -> Tuple[bool, Optional[int]]:
         """Whether a node offers to serve, and its reply to the lab's probe."""
         if self.lab.leader and status.get("role") != self.lab.leader:
             return False, None
         if not self.lab.probe:
             return True, None
         try:
-            answer = await self._lines[node].ask(_PROBE_S * self.slow, *self.lab.probe)
+            answer = await self._lines[node].ask(
+                _PROBE_S * self.slow, *self.lab.probe
+            )
         except BROKEN:
             return False, None
-        return not is_error(answer, "MOVED", "CLUSTERDOWN", "LOST"), \
-            answer if isinstance(answer, int) else None
+        return not is_error(
+            answer, "MOVED", "CLUSTERDOWN", "LOST"
+        ), answer if isinstance(answer, int) else None
 
     def _is_confirmed(self, node: int) -> bool:
         if self.lab.probe or not self.lab.leader:
             return True
         term, reached = self.health[node].term, self._reached_by(node)
         if not self.lab.is_elected:  # A primary needs no majority.
-            return all(other.term <= term for other in self.health.values()) and (
-                len(reached) > 1 or sum(map(self.is_up, self.health)) == 1)
-        return self._is_majority(node, [
-            other for other in reached if other == node or self.health[other].answers
-            and (self.health[other].leader, self.health[other].term) == (node, term)])
+            return all(
+                other.term <= term for other in self.health.values()
+            ) and (len(reached) > 1 or sum(map(self.is_up, self.health)) == 1)
+        return self._is_majority(
+            node,
+            [
+                other
+                for other in reached
+                if other == node
+                or self.health[other].answers
+                and (self.health[other].leader, self.health[other].term)
+                == (node, term)
+            ],
+        )
 
     def _reached_by(self, node: int) -> List[int]:
         """The running nodes of its group that it can call, and itself."""
-        return [other for other in self.groups[self.group_of(node)]
-                if other == node or self.is_up(other) and self.are_linked(node, other)]
+        return [
+            other
+            for other in self.groups[self.group_of(node)]
+            if other == node
+            or self.is_up(other)
+            and self.are_linked(node, other)
+        ]
 
     def _is_majority(self, node: int, nodes: Sequence[int]) -> bool:
-        voters = set(self.overview.voters) or \
-            set(self.groups[self.group_of(node)]) - set(self.spares)
+        voters = set(self.overview.voters) or set(
+            self.groups[self.group_of(node)]
+        ) - set(self.spares)
         return 2 * len(voters.intersection(nodes)) > len(voters)
 
     def lacks_majority(self, node: int) -> bool:
-        """Whether faults keep a running Raft node from a majority right now."""
-        return self.lab.is_elected and self.is_up(node) and \
-            not self._is_majority(node, self._reached_by(node))
+        """Whether faults keep a running Raft node from a majority."""
+        return (
+            self.lab.is_elected
+            and self.is_up(node)
+            and not self._is_majority(node, self._reached_by(node))
+        )
 
     def has_resigned(self, node: int, before: Dict[int, Health]) -> bool:
-        """Whether a leader without a majority has entered the next term, although
-        no node that it reaches was in that term before."""
+        """Whether a leader without a majority has entered the next term,
+        although no node that it reaches was in that term before."""
         old, new = before[node], self.health[node]
-        return old.answers and new.answers and self.lacks_majority(node) \
-            and (old.role, new.role, new.term) == ("leader", "follower", old.term + 1) \
-            and new.leader not in self.health \
-            and all(before[other].term <= old.term for other in self._reached_by(node))
+        return (
+            old.answers
+            and new.answers
+            and self.lacks_majority(node)
+            and (old.role, new.role, new.term)
+            == ("leader", "follower", old.term + 1)
+            and new.leader not in self.health
+            and all(
+                before[other].term <= old.term
+                for other in self._reached_by(node)
+            )
+        )
 
     def leader(self, group: int = 0) -> int:
-        """The confirmed leader of the latest term, in one group or in any. In a
-        lab without leaders it is some node that serves. 0 if there is none."""
-        leaders = [(health.term, node) for node, health in self.health.items()
-                   if health.answers and health.serves and self.is_up(node)
-                   and group in (0, self.group_of(node))]
+        """The confirmed leader of the latest term, in one group or in any. In
+        a lab without leaders, some node that serves. 0 if there is none."""
+        leaders = [
+            (health.term, node)
+            for node, health in self.health.items()
+            if health.answers
+            and health.serves
+            and self.is_up(node)
+            and group in (0, self.group_of(node))
+        ]
         return max(leaders)[1] if leaders else 0
 
     def server_for(self, node: int) -> int:
-        """Who gets a command for this node's group; 0 if it has to wait. A leader
-        that only faulty followers fail to confirm gets it too."""
+        """Who gets a command for this node's group; 0 if it has to wait. A
+        leader that only faulty followers fail to confirm gets it too."""
         if not self.lab.is_elected:
             return (self.leader() or node) if self.lab.leader else node
         leaders = []
         for other in self.groups[self.group_of(node)]:
             health = self.health[other]
-            if health.answers and health.role == "leader" and self.is_up(other) \
-                    and not self.lacks_majority(other):
+            if (
+                health.answers
+                and health.role == "leader"
+                and self.is_up(other)
+                and not self.lacks_majority(other)
+            ):
                 leaders.append((health.serves, health.term, other))
         return max(leaders)[2] if leaders else 0
 
     def claims(self) -> int:
         """Who says that it leads, in the latest term; confirmed or not."""
-        claims = [(health.term, node) for node, health in self.health.items()
-                  if health.role == self.lab.leader]
+        claims = [
+            (health.term, node)
+            for node, health in self.health.items()
+            if health.role == self.lab.leader
+        ]
         return max(claims)[1] if claims else 0
 
     def leads(self, node: int) -> str:
         """What leader() says, in words."""
         if not self.lab.leader:
             return f"node {node} is serving"
-        verb = "leads" if self.lab.leader == "leader" \
+        verb = (
+            "leads"
+            if self.lab.leader == "leader"
             else f"is the {self.lab.leader}"
-        return f"node {node} {verb} in {self.lab.term} {self.health[node].term}"
+        )
+        return (
+            f"node {node} {verb} in {self.lab.term} {self.health[node].term}"
+        )
 
     def close(self) -> None:
         for line in self._lines.values():
@@ -207,11 +283,13 @@ class Watch:
 
 
 def pairs(reply: Any) -> Dict[str, Any]:
-    """The names and values in a reply like that of STATUS; empty for any other."""
+    """The names and values in a reply like that of STATUS, or nothing."""
     if not isinstance(reply, list) or len(reply) % 2:
         return {}
-    words: List[Any] = [word.decode(errors="replace")
-                        if isinstance(word, bytes) else word for word in reply]
+    words: List[Any] = [
+        word.decode(errors="replace") if isinstance(word, bytes) else word
+        for word in reply
+    ]
     return dict(zip(words[::2], words[1::2]))
 
 

@@ -109,8 +109,8 @@ def _dots(messages: Sequence[MessageView], places: Places) -> Iterator[str]:
         if "flight_us" in message:
             start, end = _arrow(*(places[node] for node in message["link"]))
             left_us, due_us = message["flight_us"]
-            yield (f'<circle class="arrow dot {escape(message["kind"])}" r="7" '
-                   f'data-from="{start.real:.0f}px {start.imag:.0f}px" '
+            yield (f'<circle class="arrow dot {escape(message["kind"])}" '
+                   f'r="7" data-from="{start.real:.0f}px {start.imag:.0f}px" '
                    f'data-to="{end.real:.0f}px {end.imag:.0f}px" '
                    f'data-left="{left_us}" data-due="{due_us}"/>')
 

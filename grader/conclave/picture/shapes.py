@@ -29,7 +29,8 @@ def text(at: complex, content: object, style: str = "", most: int = 99,
     whole = str(content)
     shown = escape(whole) if len(whole) <= most else \
         f"{escape(whole[:most - 1])}…<title>{escape(whole)}</title>"
-    fit = f' textLength="{width}" lengthAdjust="spacingAndGlyphs"' if width else ""
+    fit = f' textLength="{width}" lengthAdjust="spacingAndGlyphs"' \
+        if width else ""
     return (f'<text class="{style}" x="{at.real:.0f}" y="{at.imag:.0f}"{fit}>'
             f"{shown}</text>")
 

@@ -90,7 +90,8 @@ def _log(node: NodeView, columns: Dict[int, float],
         command = commands.get(index, "")
         if command == "no-op" and most < len(command):
             command = "–"
-        style = "small struck" if index in node.get("ineffective", ()) else "small"
+        is_struck = index in node.get("ineffective", ())
+        style = "small struck" if is_struck else "small"
         is_tight = most >= _TIGHT_CHARACTERS and len(command) >= most - 1
         label = text(x + 10j, command, style, most,
                      int(size.real) - 8 if is_tight else 0)

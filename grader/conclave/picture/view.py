@@ -24,7 +24,7 @@ class NodeView(_NodeOptions):
 
 
 class _MessageOptions(TypedDict, total=False):
-    flight_us: Tuple[int, int]  # when a dot starts along its arrow, and arrives
+    flight_us: Tuple[int, int]  # when its moving dot starts and arrives
 
 
 class MessageView(_MessageOptions):

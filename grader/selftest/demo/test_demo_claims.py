@@ -12,28 +12,48 @@ from paths import ROOT
 
 class UnwrittenSteps(unittest.TestCase):
     def test_exactly_the_later_steps_are_unwritten(self):
-        for demo, folder in ("replication", "3-replication"), ("kv", "4-persistence"), \
-                ("kv", "5-kv"):
+        for demo, folder in (
+            ("replication", "3-replication"),
+            ("kv", "4-persistence"),
+            ("kv", "5-kv"),
+        ):
             requirements = find(ROOT / "labs", demo).requirements
             partial = Partial(ROOT / "solution" / folder)
             for done, label in enumerate(partial.labels, 1):
-                files = {name: text.encode() for name, text in partial.after(label).items()}
-                later = [f"{folder[2:]}/{label}" for label in partial.labels[done:]]
+                files = {
+                    name: text.encode()
+                    for name, text in partial.after(label).items()
+                }
+                later = [
+                    f"{folder[2:]}/{label}" for label in partial.labels[done:]
+                ]
                 self.assertEqual(
                     Code(requirements, [{folder: (ROOT, files)}]).unwritten,
-                    [wanted for wanted in requirements if wanted.step in later], label)
+                    [
+                        wanted
+                        for wanted in requirements
+                        if wanted.step in later
+                    ],
+                    label,
+                )
 
     def test_options_count_but_keys_and_values_do_not(self):
-        code = Code(find(ROOT / "labs", "kv").requirements,
-                    [{"5-kv": (ROOT, {"state.c": b"KV_SET KV_GET /* KV_CHECK */"})}])
+        code = Code(
+            find(ROOT / "labs", "kv").requirements,
+            [{"5-kv": (ROOT, {"state.c": b"KV_SET KV_GET /* KV_CHECK */"})}],
+        )
         self.assertIsNone(code.missing_for(["set", "ex", "a nx"]))
-        self.assertEqual(code.missing_for(["SET", "a", "1", "EX", "5"]).step, "kv/4a")
-        self.assertEqual(code.missing_for(["set", "a", "1", "nx"]).step, "kv/3a")
+        self.assertEqual(
+            code.missing_for(["SET", "a", "1", "EX", "5"]).step, "kv/4a"
+        )
+        self.assertEqual(
+            code.missing_for(["set", "a", "1", "nx"]).step, "kv/3a"
+        )
 
 
 class LostWrites(unittest.TestCase):
     def test_a_loss_is_reported_exactly_if_there_was_one(self):
-        """The store starts with any value, and may apply an unanswered write late."""
+        """The store may apply an unanswered write late."""
         for seed in range(500):
             rng, key = random.Random(seed), LoadKey("k")
             value, delayed, has_lost = rng.randrange(100), [], False

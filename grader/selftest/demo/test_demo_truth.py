@@ -26,13 +26,22 @@ class Truth(unittest.TestCase):
     def test_under_seeded_faults(self):
         demo, rng = self.start(), random.Random(1)
         for number in range(30 if IS_FULL else 5):
-            leader = int(re.findall(r"(?m)^node (\d) leads", demo.do("wait"))[0])
+            leader = int(
+                re.findall(r"(?m)^node (\d) leads", demo.do("wait"))[0]
+            )
             victims = {leader, rng.randint(1, 5)}
             fault = rng.choice(["kill", "partition"])
-            demo.do(f"{fault} {' '.join(map(str, victims))}", f"set n {number}")
+            demo.do(
+                f"{fault} {' '.join(map(str, victims))}", f"set n {number}"
+            )
             demo.settle(lambda: demo.state_differences(victims))
-            wait_until(lambda: [row[:2] for row in demo.page["keys"]] == [["n", str(number)]],
-                       "the value is shown")
+            wait_until(
+                lambda: (
+                    [row[:2] for row in demo.page["keys"]]
+                    == [["n", str(number)]]
+                ),
+                "the value is shown",
+            )
             demo.do("heal", "restart down")
             demo.settle(demo.state_differences)
         demo.check_frames()
@@ -41,9 +50,14 @@ class Truth(unittest.TestCase):
         self.assertEqual(demo.page["samples"], [])
 
         demo.do("load 16")
-        wait_until(lambda: "only a sample" in demo.page["pictures"]["Cluster"], "it is a sample")
+        wait_until(
+            lambda: "only a sample" in demo.page["pictures"]["Cluster"],
+            "it is a sample",
+        )
         self.assertIn("none was lost", demo.do("load 0"))
-        wait_until(lambda: not demo.page["is_sample"], "all messages are shown again")
+        wait_until(
+            lambda: not demo.page["is_sample"], "all messages are shown again"
+        )
 
     def test_polling_adds_no_message(self):
         demo = self.start("--nodes", "3")
@@ -55,28 +69,54 @@ class Truth(unittest.TestCase):
             if words[7:9] == ["REQUEST", str(int(Method.APPEND_ENTRIES))]:
                 sent_us[words[3], words[4]].append(int(words[1]))
         self.assertTrue(sent_us)
-        for times in sent_us.values():  # A slow machine sends fewer heartbeats, or elects.
-            self.assertLessEqual(len(times), (times[-1] - times[0]) / 480_000 + 5)
+        for times in (
+            sent_us.values()
+        ):  # A slow machine sends fewer heartbeats, or elects.
+            self.assertLessEqual(
+                len(times), (times[-1] - times[0]) / 480_000 + 5
+            )
 
     def test_refused_writes_and_snapshots_are_marked(self):
         def last_entries():
-            return [text for _, _, text in demo.page["tails"][0]["entries"][-4:]]
+            return [
+                text for _, _, text in demo.page["tails"][0]["entries"][-4:]
+            ]
 
         demo = self.start("--nodes", "1")
         demo.do("set a x", "snapshot")
         index = demo.status(1)["applied"]
-        demo.do(*["set b 1"] * 20, "cas a 99 y", "incr a", "set a z nx", "del b")
-        wait_until(lambda: last_entries()[-1:] == ["del b"], "the last write is shown")
-        self.assertEqual(last_entries()[:3], [
-            "cas a y (no effect)", "a += 1 (no effect)", "cas a z (no effect)"])
+        demo.do(
+            *["set b 1"] * 20, "cas a 99 y", "incr a", "set a z nx", "del b"
+        )
+        wait_until(
+            lambda: last_entries()[-1:] == ["del b"], "the last write is shown"
+        )
+        self.assertEqual(
+            last_entries()[:3],
+            [
+                "cas a y (no effect)",
+                "a += 1 (no effect)",
+                "cas a z (no effect)",
+            ],
+        )
         picture = demo.page["pictures"]["Cluster"]
         self.assertEqual(picture.count("small struck"), 3)
         self.assertIn(f"Snapshots: node 1 up to {index}.", picture)
 
     def test_slow_motion_really_holds_messages(self):
         demo = self.start("--slow", "2")
-        self.assertIn("cannot run in slow motion", demo.do("story 4", "set a 1"))
-        wait_until(lambda: "flying" in demo.page["pictures"]["Cluster"], "one is in flight")
+        self.assertIn(
+            "cannot run in slow motion", demo.do("story 4", "set a 1")
+        )
+        wait_until(
+            lambda: "flying" in demo.page["pictures"]["Cluster"],
+            "one is in flight",
+        )
         sent_us = {words[2]: int(words[1]) for words in demo.record("F")}
-        self.assertGreater(min(int(words[1]) - sent_us.get(words[2], 0)
-                               for words in demo.record("D")), 230_000)
+        self.assertGreater(
+            min(
+                int(words[1]) - sent_us.get(words[2], 0)
+                for words in demo.record("D")
+            ),
+            230_000,
+        )

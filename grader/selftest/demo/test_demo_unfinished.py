@@ -13,16 +13,26 @@ from store_client import wait_until
 
 SLOW = 40
 _SPREAD = "shard move 1 11 12 13 14 15"
-# For each step that invites students to the demo: lines, and a pattern for the output.
+# By step or lab: the lines to type, and a pattern for the output.
 INVITATIONS = {
-    "kv/1b": (["set a blue", "kill leader", "get a", "incr n", "snapshot"],
-              '"blue".*needs step kv/2c.*needs step kv/5b'),
-    "kv/6": (["load 64", "sleep 2", "kill leader", "wait", "load 0"], "none was lost"),
+    "kv/1b": (
+        ["set a blue", "kill leader", "get a", "incr n", "snapshot"],
+        '"blue".*needs step kv/2c.*needs step kv/5b',
+    ),
+    "kv/6": (
+        ["load 64", "sleep 2", "kill leader", "wait", "load 0"],
+        "none was lost",
+    ),
     "register": (["set a 1", "kill 1 2", "get a"], '"1"'),
-    "sharding": (["load 4", "sleep 2", _SPREAD, "kill 7 8 9", "load 0"], "OK.*none was lost"),
+    "sharding": (
+        ["load 4", "sleep 2", _SPREAD, "kill 7 8 9", "load 0"],
+        "OK.*none was lost",
+    ),
     "transactions": (["txn transfer 30 alice bob"], r"2\) \(integer\) \d*0"),
-    "gossip": (["partition 1 2", "@1 sadd set a", "@3 sadd set b", "heal"],
-               r"\(integer\) 1.*\(integer\) 1"),
+    "gossip": (
+        ["partition 1 2", "@1 sadd set a", "@3 sadd set b", "heal"],
+        r"\(integer\) 1.*\(integer\) 1",
+    ),
 }
 
 
@@ -34,8 +44,11 @@ def inviting_steps():
         for section in re.split(r"(?m)^(?=##)", readme.read_text()):
             heading = tasks.STEP_HEADING.match(section)
             if heading and not heading["optional"]:
-                step = f"{readme.parent.name.partition('-')[2]}/{heading['label']}"
-            if "make demo" in section and not section.startswith("### Milestone"):
+                lab = readme.parent.name.partition("-")[2]
+                step = f"{lab}/{heading['label']}"
+            if "make demo" in section and not section.startswith(
+                "### Milestone"
+            ):
                 steps.add(step)
     return sorted(steps)
 
@@ -47,13 +60,18 @@ class Unfinished(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         labs = pathlib.Path(directory.name, "labs")
         lab, label = step.split("/")
-        subprocess.run([ROOT / "grader/selftest/steps", "write", lab, label, labs], check=True)
+        subprocess.run(
+            [ROOT / "grader/selftest/steps", "write", lab, label, labs],
+            check=True,
+        )
         if edit:
             file, old, new = edit
             text = (labs / file).read_text()
             self.assertIn(old, text)
             (labs / file).write_text(text.replace(old, new))
-        demo = WatchedDemo(directory.name, "--lab", lab, "--submission", labs, *words)
+        demo = WatchedDemo(
+            directory.name, "--lab", lab, "--submission", labs, *words
+        )
         self.addCleanup(demo.kill)
         demo.open_page()
         return demo
@@ -61,39 +79,78 @@ class Unfinished(unittest.TestCase):
     def test_every_invitation_works_at_its_step(self):
         for step in inviting_steps():
             with self.subTest(step):
-                lines, pattern = INVITATIONS.get(step) or INVITATIONS[step.split("/")[0]]
+                lines, pattern = (
+                    INVITATIONS.get(step) or INVITATIONS[step.split("/")[0]]
+                )
                 demo = self.start(step)
-                self.assertRegex(demo.do(*lines), re.compile(pattern, re.DOTALL))
+                self.assertRegex(
+                    demo.do(*lines), re.compile(pattern, re.DOTALL)
+                )
                 demo.kill()
 
     def test_only_typed_commands_reach_a_store_that_crashes_on_others(self):
-        demo = self.start("kv/1b", "--nodes", "1", edit=(
-            "5-kv/state.c", "    default:\n", "    default:\n        *(volatile int *)0 = 1;\n"))
+        demo = self.start(
+            "kv/1b",
+            "--nodes",
+            "1",
+            edit=(
+                "5-kv/state.c",
+                "    default:\n",
+                "    default:\n        *(volatile int *)0 = 1;\n",
+            ),
+        )
         self.assertIn('"1"', demo.do("set a 1", "sleep 2", "get a"))
-        self.assertEqual(demo.status(1)["commit"], 3)  # with the leader's no-op
+        self.assertEqual(
+            demo.status(1)["commit"], 3
+        )  # with the leader's no-op
         demo.type("@1 incr a")
         demo.until("node 1 crashed: SIGSEGV")
         line = demo.until(r"^  at .*5-kv/(state\.c:\d+)")[1]
         demo.until(r"\*\(volatile int \*\)0 = 1;")
-        wait_until(lambda: line in demo.page["pictures"]["Cluster"], "the crash is shown")
+        wait_until(
+            lambda: line in demo.page["pictures"]["Cluster"],
+            "the crash is shown",
+        )
 
     def test_giving_up_and_looping_are_reported_with_their_lines(self):
-        demo = self.start("kv/1b", "--nodes", "1", edit=(
-            "5-kv/execute.c", "    struct buf entry = {0};\n", """struct buf entry = {0};
+        demo = self.start(
+            "kv/1b",
+            "--nodes",
+            "1",
+            edit=(
+                "5-kv/execute.c",
+                "    struct buf entry = {0};\n",
+                """struct buf entry = {0};
             if (commands->op == KV_GET)
                 node_fatal("op %d is unknown", commands->op);
             for (volatile unsigned turn = 0; count > 0;) turn++;
-            """))
-        demo.type("wait", "@1 get a", "restart 1", "wait", "@1 set a 1")
-        for pattern in ("gave up: op 1 is unknown", r'node_fatal\("op',
-                        "node 1 is slow, or in a loop", "volatile unsigned turn"):
-            demo.until(pattern)
+            """,
+            ),
+        )
+        demo.type("wait", "@1 get a")
+        demo.until("gave up: op 1 is unknown")
+        demo.until(r'node_fatal\("op')
+        demo.type("restart 1", "wait", "@1 set a 1")
+        demo.until("node 1 is slow, or in a loop")
+        demo.until("volatile unsigned turn")
 
     def test_a_load_reports_a_loss_that_later_writes_cover(self):
         write = "write_pair(pair, command->value, command->expires_in_ms);"
-        demo = self.start("kv/1b", "--nodes", "1", edit=(
-            "5-kv/state.c", write,
-            'if (!bytes_equal(command->value, bytes_text("5")))\n        ' + write))
+        demo = self.start(
+            "kv/1b",
+            "--nodes",
+            "1",
+            edit=(
+                "5-kv/state.c",
+                write,
+                'if (!bytes_equal(command->value, bytes_text("5")))\n        '
+                + write,
+            ),
+        )
         demo.do("load 1")
-        wait_until(lambda: demo.status(1)["commit"] > 30, "later writes have followed")
-        self.assertRegex(demo.do("load 0"), "LOST.* was 4 after 5 was acknowledged")
+        wait_until(
+            lambda: demo.status(1)["commit"] > 30, "later writes have followed"
+        )
+        self.assertRegex(
+            demo.do("load 0"), "LOST.* was 4 after 5 was acknowledged"
+        )

@@ -16,7 +16,7 @@ from store_client import wait_until
 SLOW = 25
 LABS = [path.parent.name.partition("-")[2]
         for path in sorted(ROOT.glob("labs/*/demo.py"))]
-# Longer than a leader takes to step down with step_down_ms=0, as a reader's pause is.
+# Longer than a leader takes to step down with step_down_ms=0.
 PAUSE_S = 7.0
 # This lab repeats the stories of kv, so they run with a leader of either kind.
 OPTIONS = {"membership": ("--with", "step_down_ms=0")}
@@ -57,7 +57,9 @@ class Stories(unittest.TestCase):
 
     def test_every_story_is_true(self):
         with concurrent.futures.ThreadPoolExecutor(len(LABS)) as pool:
-            plays = {lab: pool.submit(self.play, self.start("--lab", lab, *OPTIONS.get(lab, ())),
+            plays = {lab: pool.submit(self.play,
+                                      self.start("--lab", lab,
+                                                 *OPTIONS.get(lab, ())),
                                       find(ROOT / "labs", lab).stories)
                      for lab in LABS if find(ROOT / "labs", lab).stories}
             for lab, play in plays.items():
@@ -115,7 +117,8 @@ class Layout(unittest.TestCase):
         browser.until("DATA.story && DATA.story.step > 0 && DATA.cluster")
         self.assertGreaterEqual(browser.run(
             "Math.min(...[...drawing.querySelectorAll('text')].map((text) => "
-            "parseFloat(getComputedStyle(text).fontSize) * text.getScreenCTM().a))"), 18)
+            "parseFloat(getComputedStyle(text).fontSize) * "
+            "text.getScreenCTM().a))"), 18)
         browser.click("#tabs :last-child")
         browser.until("""(() => {
             const box = (one) => one.getBoundingClientRect();
