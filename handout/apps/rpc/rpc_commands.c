@@ -7,7 +7,7 @@
  *                               [BEGIN CANCELLED|EXPIRED|DUE|SOON]
  *                               [PREFIX text]
  *     RPC.MANY peer method body count [TIMEOUT ms] [WINDOW n]
- *     RPC.CANCEL name       gives up the calls of that name: how many
+ *     RPC.CANCEL name [ms]  gives up the calls of that name, after a delay: how many
  *     RPC.PENDING           calls that wait
  *     RPC.USAGE             pending calls, busy requests, coroutines, heap blocks
  *     RPC.UP peer           1: a stream to it is up
@@ -250,8 +250,14 @@ static void await_many_command(struct client_request *request)
 
 static void await_cancel_command(struct client_request *request)
 {
+    uint64_t delay_ms;
     int fired = 0;
 
+    if (request->argc > 2) {
+        if (!app_number(request, 2, UINT32_MAX, &delay_ms))
+            return;
+        await_sleep((uint32_t)delay_ms);
+    }
     list_each(at, &named_calls) {
         struct call_scope *scope = list_entry(at, struct call_scope, link);
 
@@ -339,7 +345,7 @@ void rpc_commands_start(void)
     cond_init(&session_free, "an earlier call of the session");
     client_command("RPC.CALL", 4, 0, await_call_command);
     client_command("RPC.MANY", 5, 0, await_many_command);
-    client_command("RPC.CANCEL", 2, 2, await_cancel_command);
+    client_command("RPC.CANCEL", 2, 3, await_cancel_command);
     client_command("RPC.PENDING", 1, 1, await_pending_command);
     client_command("RPC.USAGE", 1, 1, await_usage_command);
     client_command("RPC.UP", 2, 2, await_up_command);

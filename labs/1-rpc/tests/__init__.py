@@ -13,8 +13,8 @@ from conclave import Lab
 
 from . import (warmup, first_steps, frames, calls, retry, once, drawn, service,
                admission, many, endings, resources, limits)
-from . import (_steps_call_contracts, _steps_calls, _steps_links,
-               _steps_service_contracts, _steps_services)
+from . import (_steps_boundaries, _steps_call_contracts, _steps_calls,
+               _steps_links, _steps_service_contracts, _steps_services)
 from .messages import MESSAGES
 from .rules import RULES
 
@@ -30,4 +30,4 @@ LAB = Lab(
 FILES = (warmup, first_steps, frames, calls, retry,
          once, drawn, service, admission, many, endings, resources, limits,
          _steps_links, _steps_calls, _steps_call_contracts, _steps_services,
-         _steps_service_contracts)
+         _steps_service_contracts, _steps_boundaries)

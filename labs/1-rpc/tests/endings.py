@@ -316,6 +316,31 @@ async def start_too_late(c: Cluster, kind: str, state: str) -> None:
                      "number of pending calls")
 
 
+async def _close_before_callers_run(c: Cluster, seat: Seat) -> None:
+    """A PING's timeout frees a link while a second PING and a cancelled call
+    are ready to run."""
+    call = await start_call(c, seat, "a call")
+    with c.story.quiet():
+        await begin(c, 1, "RPC.CANCEL", call.name, SHORT_MS - 1)
+    pings = [await begin(c, 1, "RPC.PING", 2, SHORT_MS) for _ in range(2)]
+    await c.sleep(SLACK_MS)
+    await c.pause(1)
+    await c.sleep(SHORT_MS + SLACK_MS)
+    c.note("at the same moment, the call is cancelled and both PINGs time "
+           "out; the first PING closes the link before the others run")
+    await c.resume(1)
+    with c.hint("A link can end between a wake-up and the moment at which the "
+                "coroutine runs. It must then leave that link alone."):
+        for order in (*pings, call.order):
+            await order.answer()
+        seat.asked_on = await seat.peer.accept(1, 10)
+        await c.sleep(SLACK_MS)
+        call = await start_call(c, seat, "a call")
+        await seat.answer(call.request, body=b"next")
+        check_answer(c, await call.order.answer(), b"next",
+                     "reply to a call on the next stream")
+
+
 async def fill_stream(c: Cluster) -> None:
     """More is written to a stream than it holds (MAX_STREAM_QUEUE_BYTES)."""
     await c.link(1, 2, clog=1)
@@ -344,8 +369,8 @@ async def every_ending(c):
     group calls. For each kind, one call fails, one is cancelled, one times out
     and one loses its stream. Each time, a second call of the same kind is in
     flight. A session must remain usable afterwards. Finally, calls start
-    after their token has fired, a body is too large, and a stream's queue
-    fills up."""
+    after their token has fired, a stream ends just before a caller runs, a
+    body is too large, and a stream's queue fills up."""
     [seat] = await around(c, 1, 2)
     await join_late(c, seat)
     retrying = [kind for kind in KINDS if KINDS[kind][1]]
@@ -363,6 +388,8 @@ async def every_ending(c):
     if c.kit_at_least("1.9"):
         for kind in KINDS:
             await _check_prompt_ends(c, seat, kind)
+    if c.kit_at_least("1.10"):
+        await _close_before_callers_run(c, seat)
     [reply] = await all_at_once(c, 1, [(
         "RPC.CALL", 2, "echo", bytes(MAX_BODY + 1), "ATTEMPT", SHORT_MS,
         "TIMEOUT", SHORT_MS)])

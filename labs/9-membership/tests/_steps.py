@@ -152,7 +152,10 @@ async def one_change(c: Cluster) -> None:
     await last.append(TERM_OF_ANOTHER, len(last.log), last.log[-1][0],
                       [(TERM_OF_ANOTHER, b"")])
     await lost.says("-LOST", why="node 1 was deposed")
-    for words in (("ADD", 2), ("REMOVE", 15)):
+    requests = [("ADD", 2), ("REMOVE", 15)]
+    if c.kit_at_least("1.10"):  # These would change nothing.
+        requests += [("ADD", 15), ("REMOVE", 2)]
+    for words in requests:
         await Change(c, *words).says("-MOVED or -CLUSTERDOWN",
                                      why="node 1 is not the leader")
 
