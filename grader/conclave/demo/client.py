@@ -117,6 +117,7 @@ class Request:
     node: int = 0          # that was asked last
     outcome: str = ""      # for display; "" while it waits
     has_session: bool = False
+    has_succeeded: bool = False
     is_in_doubt: bool = False  # an attempt without a result may take effect
 
 

@@ -25,9 +25,8 @@ class Crashes:
         self._programs = programs
         self._say = say
         self._loops: Dict[int, LogLine] = {}  # each node's last reported one
-        self.places: Dict[
-            int, str
-        ] = {}  # of crashed nodes: "state.c:12", or ""
+        # Of crashed nodes: "state.c:12", or "".
+        self.places: Dict[int, str] = {}
 
     def ended(self, node: int, cause: str) -> None:
         self.places[node] = self._report(node, cause)

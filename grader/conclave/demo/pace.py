@@ -6,9 +6,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 MOST_SLOW = 10
-_LINK_MS = (
-    120  # by the nodes' clocks; a round trip must fit into an RPC timeout
-)
+# By the nodes' clocks. A round trip must fit into an RPC timeout.
+_LINK_MS = 120
 
 
 @dataclass(frozen=True)

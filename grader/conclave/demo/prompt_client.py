@@ -32,9 +32,8 @@ class PromptClient:
         self._lab = watch.lab
         self._code = code
         self._on_success = on_success
-        self._is_write: Dict[
-            str, bool
-        ] = {}  # for each command that the nodes list
+        # For each command that the nodes list.
+        self._is_write: Dict[str, bool] = {}
         self.follower = Follower(
             watch.addresses, watch.lab, watch.server_for, cluster.pace.slow
         )
@@ -102,12 +101,13 @@ class PromptClient:
     async def ask_one(self, node: int, words: List[str]) -> str:
         request = Request(words, node)
         try:
-            return await self._send(request)
+            text = await self._send(request)
         except NoAnswer as error:
             await asyncio.sleep(_EXIT_S)
-            if self._watch.lacks_majority(node):
-                return f"{error}; it cannot reach a majority"
-            return str(error)
+            text = str(error)
+        if not request.has_succeeded and self._watch.lacks_majority(node):
+            text += f"   (node {node} cannot reach a majority)"
+        return text
 
     async def _send(self, request: Request) -> str:
         self.requests.append(request)
@@ -120,7 +120,8 @@ class PromptClient:
             request.outcome = self._format(request.words, reply)
         finally:
             request.outcome = request.outcome or "no answer"
-        if reply is not None and not isinstance(reply, RespError):
+        request.has_succeeded = not isinstance(reply, RespError)
+        if reply is not None and request.has_succeeded:
             self._on_success(list(request.words))
         return request.outcome
 
