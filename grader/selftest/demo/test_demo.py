@@ -104,6 +104,7 @@ class Drive(unittest.TestCase):
 
     def test_the_reference_stands_in_for_what_is_not_begun(self):
         demo = self.demo("--nodes", "3", "--submission", ROOT / "labs")
+        demo.until("`help` lists")  # A full screen hides what came before.
         demo.until("the reference solution for 1-rpc, 2-election, ")
         demo.type("wait", "set a 1", "get a", "quit")
         demo.until(r'^"1" ')
