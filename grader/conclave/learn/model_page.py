@@ -120,6 +120,6 @@ class ModelPage:
             return [Line(question(self.proposed), YELLOW),
                     Line("y:replace  n:cancel  q:quit")]
         view = "only this step" if self._is_whole else "whole files"
-        below = "b:also in the labs below  " if self._below else ""
-        return [Line(f"w:{view}  u:continue from this code  {below}m:back  "
-                     "q:quit")]
+        below = "b:and in earlier labs too  " if self._below else ""
+        return [Line(f"w:{view}  u:continue from the model in this lab  "
+                     f"{below}m:back  q:quit")]

@@ -23,6 +23,11 @@ def _warnings(session: Session) -> List[Line]:
     lines = []
     if session.passes and session.outcome and session.outcome.warnings:
         lines.append(Line("Read the warnings above before you go on.", YELLOW))
+    if session.passes and session.progress.is_unwritten(session.step):
+        stubs = ", ".join(name for _, name in session.step.new_code)
+        lines.append(Line(
+            f"You have not written {stubs}. Make sure that your code meets "
+            "this step's goal in another way; later steps need it.", YELLOW))
     if session.history_error:
         lines.append(Line(
             f"Cannot save a checkpoint in "
@@ -85,8 +90,9 @@ def _model_fails(session: Session) -> List[Line]:
             or session.is_outdated or len(step.stack) == 1 \
             or not any(outcome.test for outcome in session.failures()):
         return []
-    return [Line("This is the model's code, so the cause is probably in a lab "
-                 "below. To replace those too, press m and then b.", YELLOW)]
+    return [Line("This is the model's code, so the cause is probably in an "
+                 "earlier lab. To replace those too, press m and then b.",
+                 YELLOW)]
 
 
 def _round_end(session: Session) -> List[Line]:
@@ -127,8 +133,13 @@ def way_on(session: Session) -> List[Line]:
         return [Line(f"No longer passing: {names(broken)}. "
                      "Press n to see why.", RED)]
     if session.is_done and following:
+        steps = session.progress.steps
+        between = steps[steps.index(session.step) + 1:steps.index(following)]
+        passed = [step for step in between if step.lab == session.step.lab
+                  and session.progress.verdict(step).passed]
+        remark = f". Already passing: {names(passed)}" if passed else ""
         return [Line(f"Press n for the next step: {following.subject} "
-                     f"({following.id})", BOLD)]
+                     f"({following.id}){remark}", BOLD)]
     return []
 
 

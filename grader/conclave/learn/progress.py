@@ -168,6 +168,11 @@ class Progress:
                 code.has_edited(one.new_code) for one in itertools.takewhile(
                     lambda one: one is not step, self.of_lab(step)[::-1])))
 
+    def is_unwritten(self, step: Step) -> bool:
+        """Whether the skeleton's functions for a task are all still stubs."""
+        code = self.code(step.folder)
+        return not code.has_own_design and code.has_only_stubs(step.new_code)
+
     def may_be_written(self, step: Step) -> bool:
         """Whether a task only extends functions that the student has written.
         Those functions cannot show whether the task itself was tried."""

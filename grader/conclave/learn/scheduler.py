@@ -34,6 +34,8 @@ class Scheduler:
                        OWN_TESTS: "Your own tests"}.get(job.kind)
             if job.kind == VERIFY and self._session.step not in job.steps:
                 subject = f"Checking other steps ({job.steps[0].lab})"
+            elif job.kind == VERIFY:
+                subject = "Trying your code so far"
             if job.kind != PREPARE or check.status:
                 return ": ".join(filter(None, (subject, check.status)))
         return "Each save runs the check."

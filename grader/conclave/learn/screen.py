@@ -162,7 +162,8 @@ def result(session: Session) -> List[Line]:
     for outcome in session.failures():
         # A warning may explain the failure, and must not scroll out of sight.
         warnings = outcome.warnings if outcome is session.outcome else ()
-        changes = _changes(session) if outcome.test else []
+        changes = _changes(session) \
+            if outcome.test and not session.is_outdated else []
         if changes and _is_regression(session, outcome):
             lines += [Line(), Line("A step that passed before now fails.",
                                    BOLD), *changes]

@@ -9,6 +9,7 @@ draws nothing.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import re
 from typing import Dict, List, NamedTuple, Optional, Sequence, Set
 
@@ -184,6 +185,8 @@ class Session:
     # What the student does
 
     def saved(self) -> None:
+        if self.outcome and self.outcome.test and not self.shows_failure:
+            self.outcome = None  # That failure was the untouched task's.
         self.is_review = False
         self.progress.reread()
         self._scope, self.score, self.is_outdated = (), None, True
@@ -287,6 +290,9 @@ class Session:
             and progress.code(one.folder).is_started]
         if later and not later[0].task.code:
             del later[0]  # It would pass, and the student would never see it.
+        # Nor may a weak check hide a step that is still to be written.
+        later = list(itertools.takewhile(
+            lambda step: not progress.is_unwritten(step), later))
         for at, step in enumerate(later):
             if not progress.is_checked(step):  # Each pass doubles the batch.
                 return [one for one in later[at:2 * at + 1]

@@ -318,6 +318,21 @@ class Rounds(WithLabs):
         self.solve("1-rpc", "5a")
         self.assertEqual(self.learn().step.id, "rpc/5b")
 
+    def test_a_step_that_passes_with_its_stubs_is_still_shown(self):
+        self.solve("1-rpc", "0a")
+        self.passing.add("rpc/0b")
+        session = self.learn("rpc/0a")
+        session.go_to(session.following())
+        settle(session, self.passing)
+        self.assertIn("not written await_future", str(notices.status(session)))
+
+    def test_the_stubs_failure_is_not_shown_for_the_first_save(self):
+        session = main.start(self.labs)
+        session.finish(session.job(), Outcome({"rpc/0a": False}, test="t"))
+        self.solve("1-rpc", "0a")
+        session.saved()
+        self.assertEqual(session.failures(), [])
+
     def test_a_failure_names_the_skipped_steps_before_it(self):
         self.solve("1-rpc", "6c")
         self.solve(LAB, "1")

@@ -14,7 +14,7 @@ from conclave import Follower, Frame, follow
 from ._retries import _check_confirmed, _check_waits, _outcome, _until_committed
 from .causes import test
 from .traffic import BUDGET, quiet
-from .words import (BACKTRACK, KEEN, LEADERS, READS, SLOW, SOON_S,
+from .words import (KEEN, LEADERS, READS, SLOW, SOON_S,
                     guesses, next_appends, sent_entries, stored,
                     until_led)
 
@@ -103,9 +103,9 @@ async def overtaking_requests(c):
                      "says.")
 
 
-@test("A leader handles a rejection with conflict_index 0", part="B", points=1,
+@test("A leader repairs a log without the follower's help", part="B", points=1,
       peers=[2, 3], config=KEEN, logs={1: [1, 1, 2]},
-      needs="sends_heartbeats", rule=BACKTRACK)
+      needs="sends_heartbeats", rule=LEADERS + " 3")
 async def no_hint(c):
     """A follower with an empty log rejects the first requests and leaves
     conflict_index at 0."""
