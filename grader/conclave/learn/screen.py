@@ -120,7 +120,9 @@ def header(session: Session) -> List[Line]:
         done = sum(other.round == step.round for other in others) + sum(
             other.round == step.round and mark == "#"
             for other, mark in zip(in_lab, bar))
-        total = f"{done}/{len(in_round)} in round {step.round} of 2"
+        total = f"{done}/{len(in_round)} in round {step.round}"
+        if step.round == route.FIRST_ROUND:
+            total += " of 2"
     position = "Optional step" if step.task.optional else \
         f"Step {progress.position(step)} of {len(bar)}"
     return [

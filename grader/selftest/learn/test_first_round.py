@@ -90,6 +90,8 @@ class FirstRound(unittest.TestCase):
         screen.resize(120, 14)
         rows = screen.wait_for("rpc/0a", "round 1").splitlines()
         self.assertRegex(rows[11], "^-- more lines")
+        screen.press("jjj")
+        screen.wait_for("3 above")
         screen.press("m")
         screen.wait_for("comes after the hints")
         screen.press("hhhmu")

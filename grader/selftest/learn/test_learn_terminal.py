@@ -63,7 +63,7 @@ class Learn(unittest.TestCase):
         self.assertNotIn("Recipe", screen.wait_for("a:always show recipes"))
         screen.press("t")
         screen.wait_for("browser: docs/tours/first-election.html")
-        screen.press("x")
+        screen.press("z")
         screen.wait_for(IDLE)
         screen.press("c")
         screen.wait_for("FAILED election/", "Not yet", IDLE)
