@@ -16,7 +16,7 @@ from . import (log, damage, batches, power, crash,
                files, states, terms, explore,
                _log_checks, _disk_fault_checks, _snapshot_checks,
                _transfer_checks)
-from . import _large_checks, _segment_checks, _taking_checks
+from . import _large_checks, _segment_checks, _sender_checks, _taking_checks
 
 LAB = Lab(
     title="Lab 4: Persistence",
@@ -29,4 +29,4 @@ FILES = (log, damage, batches, power, crash, install,
          send, lagging, snapshot, growth, faults,
          steps, overlap, files, states, terms, explore,
          _log_checks, _disk_fault_checks, _snapshot_checks, _transfer_checks,
-         _large_checks, _segment_checks, _taking_checks)
+         _large_checks, _segment_checks, _taking_checks, _sender_checks)

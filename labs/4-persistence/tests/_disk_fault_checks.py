@@ -111,3 +111,26 @@ async def votes_with_space(c: Cluster) -> None:
                      "space",
             observed="it did not grant the vote",
             hint="A failure of await_wal_files_room must not stop the store.")
+
+
+@_test("A disk with too little space is treated like a full one", rule=FULL,
+       config={**FILES, "min_room_mb": 1}, needs="continues_with_space")
+async def large_batch_waits_for_space(c: Cluster) -> None:
+    """A large entry finds no free space. If the node continues after that, the
+    next one finds space for a segment of the usual size, but not for itself."""
+    two, = await sit(c, 2)
+    book = commands("entry ", 3, 30_000)
+    await _store(two, book[:1])
+    for last, room in (1, 0), (2, 2 * FILES["segment_bytes"]):
+        c.may_give_up(1)
+        await c.disk.set(1, room=room)
+        await two.send_append(1, last, 1, [(1, book[last])])
+        await c.sleep(200)
+        await c.disk.set(1, full=ROOM)
+        if not room and not c.alive(1):
+            return
+        with c.hint("Make a segment that is large enough for its first "
+                    "batch, so that the batch's write needs no more space."):
+            c.check(c.alive(1), node=1, observed="it exited",
+                    expected="node 1 waits for space, as it did on a full disk")
+            await _store(two, book[:last + 1], last)

@@ -6,6 +6,7 @@ recovers its entries.
 
 from __future__ import annotations
 
+import struct
 from typing import Dict, List, Tuple
 
 from conclave import Cluster, Method, Region
@@ -14,6 +15,7 @@ from ._corruption import _overwritten, _replace_disk
 from ._log_checks import (_HEADER, _acknowledges, _check_has, _check_on_disk,
                           _header_fault, _recovers, _store, _test)
 from .faults import sit_after_fault
+from .files import _check_files_are_shared
 from .seat import sit, sit_again, sit_or_refused
 from .words import SLOW_US, commands, fields
 
@@ -83,6 +85,14 @@ async def segments_are_reserved(c: Cluster) -> None:
             hint="If a batch does not fit, remove any file with the next "
                  "name, and write segment_bytes zeros, or more if the batch "
                  "needs more.")
+
+
+@_test("Small batches share a segment", rule=_TASK + "1b",
+       needs="files_are_durable")
+async def segments_are_filled(c: Cluster) -> None:
+    """A follower stores tiny entries, one at a time."""
+    two, = await sit(c, 2)
+    await _check_files_are_shared(c, lambda book: _store(two, book))
 
 
 @_test("A segment is not used if it could not be made durable",
@@ -174,6 +184,54 @@ async def foreign_batches(c: Cluster) -> None:
     c.check(not await sit_or_refused(c, 2), observed="it started", node=1,
             expected="node 1 exits, because a record does not decode",
             hint="Call refuse if get_record or mirror_take fails.")
+
+
+def _sealed(batch: bytes) -> bytes:
+    """Returns the batch with the suggested checksum, CRC-32C."""
+    crc = 0xffffffff
+    for byte in batch[8:]:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
+    return batch[:4] + (crc ^ 0xffffffff).to_bytes(4, "little") + batch[8:]
+
+
+@_test("A valid checksum does not replace the other tests of a batch",
+       rule=_TASK + "2b")
+async def sealed_foreign_batches(c: Cluster) -> None:
+    """The last batch names another log or segment, or its record is invalid.
+    If the store uses the suggested checksum, that checksum is correct."""
+    image, offsets = await _short_log(c)
+    if not offsets:
+        return
+    start = offsets[-1]
+    *header, length = _HEADER.unpack_from(image[_FIRST], start)
+    end = start + _HEADER.size + length
+    batch = image[_FIRST][start:end]
+    record = struct.pack("<BQQI", 3, 3, 1, 7)  # see put_record
+    if batch != _sealed(batch) or batch[_HEADER.size:] != record + b"entry 3":
+        return
+
+    def flipped(at: int) -> bytes:
+        return batch[:at] + bytes([batch[at] ^ 2]) + batch[at + 1:]
+
+    without_command = _HEADER.pack(*header, len(record)) + record
+    for field, data, is_foreign in (
+            ("log number", flipped(_FIELD_OFFSETS["log"]), True),
+            ("segment number", flipped(_FIELD_OFFSETS["segment"]), True),
+            ("index", flipped(_HEADER.size + 1), False),
+            ("length", without_command, False)):
+        await _replace_disk(
+            c, f"the last batch gets a wrong {field}, and a valid checksum",
+            _overwritten(image, Region(_FIRST, start, end), _sealed(data)))
+        for two in await sit_or_refused(c, 2):
+            c.check(is_foreign, node=1, observed="it started",
+                    expected="node 1 exits, because an intact batch has a "
+                             f"record with a wrong {field}",
+                    hint="Call refuse if get_record or mirror_take fails.")
+            c.check(not await two.has(1, 3, 1), node=1,
+                    expected=f"recovery rejects a batch with another {field}",
+                    observed="it recovered entry 3 from that batch")
 
 
 @_test("The checksum covers a batch's header", rule=_TASK + "4a")

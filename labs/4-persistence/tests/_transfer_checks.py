@@ -15,10 +15,11 @@ from .leader import Leader, Transfer
 from .overlap import Event, entries_beyond, overlap, repeat_chunk
 from .seat import Seat, sit, sit_again
 from .send import CHUNKS, LATE, check_piece, lead_with_snapshot, next_chunk
-from .steps import ANY_STEP, STEP_MS, STEPS, begin, with_fault
+from .steps import ANY_STEP, STEP_MS, STEPS, _beside_removals, begin
 from .terms import REQUESTS
 from .words import (CALM, DURABLE, HELD, INSTALL, PATIENT, SLOW_US, SOON_S,
-                    commands, has_book, state_of, stopped, take_snapshot)
+                    commands, fields, has_book, state_of, stopped,
+                    take_snapshot)
 
 _test = functools.partial(test, part="B", points=0, graded=False, peers=[2, 3],
                           config=CALM, rule=INSTALL)
@@ -63,6 +64,25 @@ async def chunk_term_is_durable(c: Cluster) -> None:
                 hint="Copy the term into the reply first, and then sync.")
 
 
+async def _repeat_after_timeouts(c: Cluster, two: Seat, term: int) -> None:
+    """A new leader repeats its chunk just within the shortest election timeout,
+    so a reset is too late even when the request's deadline ends the wait."""
+    since = len(c.frames)
+    await c.disk.set(1, sync_us=400_000)
+    for _ in range(10):
+        await two.send(Method.INSTALL_SNAPSHOT, term=term, leader=2,
+                       budget_ms=PATIENT["rpc_timeout_ms"], offset=50,
+                       last_included_index=40, last_included_term=2,
+                       data=_STATE[50:100])
+        await c.sleep(PATIENT["rpc_timeout_ms"] + PATIENT["heartbeat_ms"])
+        await c.disk.set(1, sync_us=0)
+    c.check(all(frame.method != Method.REQUEST_VOTE
+                for frame in c.frames[since:]), node=1,
+            expected=f"chunks keep node 1 a follower while it syncs term {term}",
+            observed="it started an election",
+            hint="Call election_heard_leader before any await_.")
+
+
 @_test("A chunk resets the election timer before it waits for the disk",
        config=PATIENT, about="silence")
 async def chunks_reset_the_timer(c: Cluster) -> None:
@@ -75,6 +95,9 @@ async def chunks_reset_the_timer(c: Cluster) -> None:
     await c.disk.set(1, sync_us=700_000)
     await repeat_chunk(lead, lead.transfer(40, _STATE, 2),
                        "a new term is synced")
+    if c.kit_at_least("1.10"):
+        for term in range(52, 58):
+            await _repeat_after_timeouts(c, lead.two, term)
 
 
 async def _expect(c: Cluster, seat: Seat, term: int, last: int, start: int,
@@ -138,7 +161,15 @@ async def chunk_waits_too_long(c: Cluster) -> None:
         Method.INSTALL_SNAPSHOT, term=5, leader=2, last_included_index=40,
         last_included_term=1, offset=0, done=False, data=_STATE[:50])
     await c.sleep(20)
-    await asyncio.gather(three.append(6), taking, two.outcome_of(call))
+    await three.append(6)
+    since = len(c.frames)
+    await asyncio.gather(taking, two.outcome_of(call))
+    if c.kit_at_least("1.10"):
+        c.check(all(fields(frame).get("term") != 5
+                    for frame in c.frames[since:]), node=1,
+                expected="the reply to the chunk has the current term, 6",
+                observed="it has term 5, after another reply with term 6",
+                hint="Read the reply's term after the wait for the lock.")
     with c.hint("Compare the terms again after you get the lock."):
         await _expect(c, three, 6, 40, 300, 0,
                       "the only chunk so far came from a deposed leader")
@@ -290,18 +321,5 @@ async def names_are_verified(c: Cluster) -> None:
     for files, sync, is_snapshot in (
             *itertools.product([12], range(1, 13), [True]),
             *itertools.product(range(1, 5), range(1, 6), [False])):
-        for _ in range(files):
-            lead.sizes[lead.top + 1] = 2100
-            await lead.go_on()
-        await c.disk.set(1, op_us=2000, sync_us=500 if is_snapshot else 4000)
-        await lead.snapshot()
-        if is_snapshot:
-            lead.has_no_ops = True  # both snapshots have the same size
-            await lead.go_on()
-            lead.has_no_ops = False
-        lead.sizes[lead.top + 1] = 2100
-        await with_fault(lead, {"fail_at": sync},
-                         lead.snapshot() if is_snapshot else lead.go_on())
-        with c.hint("Another sync of the directory can undo your new name, "
-                    "although your own sync returns OK."):
-            await lead.restart()
+        await _beside_removals(lead, files, sync, 500 if is_snapshot else 4000,
+                               is_snapshot)

@@ -228,7 +228,10 @@ async def flip_in_the_middle(c):
                 expected="a command's record takes more than 8 bytes on disk",
                 observed=f"only {region} changed")
         front = min(region.end - 1, region.start + 60)
-        for at in places(c, region._replace(end=front), 4) + [region.end - 1]:
+        # Only its checksum protects the first header: no other precedes it.
+        every = 1 if damaged == 0 and c.kit_at_least("1.10") else 4
+        for at in (*places(c, region._replace(end=front), every),
+                   region.end - 1):
             await c.disk.restore(1, image)
             await c.disk.flip(1, region.name, at, c.rng.randrange(8))
             seats = await sit_or_refused(c, 2)
@@ -277,9 +280,14 @@ async def flip_at_the_end(c):
     _, _, regions = await with_entries(c, ENTRIES)
     region = regions[-1]
     image = await c.disk.image(1)
-    for at in places(c, region, 2):
+    cases = [[(at, c.rng.randrange(8))] for at in places(c, region, 2)]
+    at = image[region.name].find(ENTRIES[-1], region.start, region.end)
+    if at >= 0 and c.kit_at_least("1.10"):
+        cases.append([(at, 7), (at + 1, 0)])  # neighbors in two bytes
+    for flips in cases:
         await c.disk.restore(1, image)
-        await c.disk.flip(1, region.name, at, c.rng.randrange(8))
+        for at, bit in flips:
+            await c.disk.flip(1, region.name, at, bit)
         seats = await sit_or_refused(c, 2)
         if not seats:
             continue

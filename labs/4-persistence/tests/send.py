@@ -4,15 +4,16 @@ is in its followers' place."""
 from __future__ import annotations
 
 import asyncio
-from typing import Any, List, Sequence, Tuple
+import contextlib
+from typing import Any, AsyncIterator, Awaitable, List, Sequence, Tuple
 
 from conclave import Cluster, Failure, Method, test
 from conclave.language._handover import hand_back
 
 from .seat import Seat, sit, sit_again
-from .words import (COMPACT, INSTALL, PATIENT, PAST_TAIL, SOON_S,
+from .words import (COMPACT, HELD, INSTALL, PATIENT, PAST_TAIL, SOON_S,
                     commands, snapshot_soon, state_of, stopped,
-                    take_snapshot)
+                    take_snapshot, write)
 
 LED = commands("led", PAST_TAIL, size=10)
 PIECE = len(state_of(LED)) // 3  # the last one is as long as the others
@@ -121,7 +122,8 @@ async def send_in_chunks(c):
             if done:
                 await c.log.propose(1, b"not in it", SOON_S)
                 await take_snapshot(c)
-            await three.reply(frame, next_offset=len(have))
+            is_held = done and c.kit_at_least("1.10")
+            await three.reply(frame, next_offset=HELD if is_held else len(have))
             if done:
                 break
         c.check(forgot == 2 and done, expected="the leader restarts the "
@@ -359,13 +361,70 @@ async def follow_to_its_end(two: Seat) -> None:
         pass
 
 
-async def send_after_fault(c: Cluster, n: int, led: List[Any]) -> bool:
-    """Node 1 starts and leads; it takes a snapshot and sends one, and the n-th
-    operation of its disk fails: whether there were so many."""
+async def _crawl(c: Cluster, three: Seat, frame: Any, led: List[Any],
+                 snapshot: Awaitable[Any]) -> None:
+    """Node 3 accepts one byte of each chunk while node 1 takes a snapshot."""
+    taking = asyncio.ensure_future(snapshot)
+    while not taking.done():
+        await three.reply(frame, next_offset=min(frame.msg["offset"] + 1, PIECE))
+        frame = await next_chunk(c, three)
+        check_piece(c, frame.msg, led)
+    await taking
+
+
+@contextlib.asynccontextmanager
+async def _leading_again(c: Cluster) -> AsyncIterator[Seat]:
+    """Node 1 restarts, and leads with node 2. Yields node 3's seat."""
     two, three = await sit_again(c, 2, 3)
     await two.accept(await two.elect())
     following = asyncio.ensure_future(follow_to_its_end(two))
     try:
+        yield three
+    finally:
+        await stopped([following])
+
+
+async def _send_during_fault(c: Cluster, n: int, led: List[Any]) -> None:
+    """The n-th operation fails while node 1 takes a snapshot and reads chunks."""
+    async with _leading_again(c) as three:
+        led.append(await c.log.propose(1, b"during fault %d" % n, SOON_S))
+        frame = await next_chunk(c, three)
+        c.may_give_up(1)
+        await c.disk.set(1, error_at=(n, 1), op_us=5000)
+        try:
+            await _crawl(c, three, frame, led, snapshot_soon(c, 0))
+        except Failure as failure:
+            if failure.violates or c.alive(1) or not c.last_words(1):
+                raise
+        await c.disk.set(1, error_at=(0, 0), op_us=0)
+
+
+async def _send_shorter_snapshot(c: Cluster) -> None:
+    """A new snapshot ends before the offset that a transfer has reached."""
+    async def snapshot(padding: int) -> None:
+        await c.cmd(1, "PAD", padding)
+        await write(c, [b"padding %d" % padding])
+        await take_snapshot(c)
+
+    async with _leading_again(c) as three:
+        await snapshot(1)
+        for _ in range(10 * LATE):
+            frame = await next_chunk(c, three)
+            end = frame.msg["offset"] + len(frame.msg["data"])
+            if end > 8 * PIECE:
+                break
+            await three.reply(frame, next_offset=end)
+        await snapshot(0)
+        await three.reply(frame, next_offset=end)
+        with c.hint("Start a new snapshot's transfer at offset 0. It may be "
+                    "shorter than the previous one."):
+            await next_chunk(c, three)
+
+
+async def send_after_fault(c: Cluster, n: int, led: List[Any]) -> bool:
+    """Node 1 starts and leads; it takes a snapshot and sends one, and the n-th
+    operation of its disk fails: whether there were so many."""
+    async with _leading_again(c) as three:
         led.append(await c.log.propose(1, b"before fault %d" % n, SOON_S))
         frame = await next_chunk(c, three)
         c.may_give_up(1)
@@ -382,8 +441,6 @@ async def send_after_fault(c: Cluster, n: int, led: List[Any]) -> bool:
                 raise
         await c.disk.set(1, error_at=(0, 0))
         return n <= taken + 1
-    finally:
-        await stopped([following])
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
@@ -394,23 +451,22 @@ async def sends_what_it_names(c):
     """A follower accepts one byte of each chunk while the leader takes the
     next snapshot on a slow disk. In the second part of the test, one operation
     on the leader's disk fails in each round. The test tries every operation
-    that is needed to take a snapshot and to send its first chunks."""
+    that is needed to take a snapshot and to send its first chunks, and then
+    faults while the leader does both at once. Finally, the state shrinks."""
     three, led, following = await lead_with_snapshot(c)
     try:
         led.append(await c.log.propose(1, b"one more", SOON_S))
         frame = await next_chunk(c, three)
         await c.disk.set(1, sync_us=10_000, op_us=5000)
-        taking = asyncio.ensure_future(take_snapshot(c))
-        while not taking.done():
-            await three.reply(
-                frame, next_offset=min(frame.msg["offset"] + 1, PIECE))
-            frame = await next_chunk(c, three)
-            check_piece(c, frame.msg, led)
-        await taking
+        await _crawl(c, three, frame, led, take_snapshot(c))
         await c.disk.set(1, sync_us=0, op_us=0)
     finally:
         await stopped([following])
     for n in range(1, 2 * LATE):
         if not await send_after_fault(c, n, led):
             break
+    if c.kit_at_least("1.10"):
+        for operation in range(n // 2, 3 * n // 2):  # around the rename
+            await _send_during_fault(c, operation, led)
+        await _send_shorter_snapshot(c)
     return f"{n} faults"

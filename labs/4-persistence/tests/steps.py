@@ -164,19 +164,78 @@ async def two_halves(lead: Leader, n: int) -> None:
     await lead.restart()
 
 
+async def _start_with_fault(lead: Leader, fault: Fault) -> bool:
+    """Returns whether the node starts. If so, it has all that it promised."""
+    seats = await with_fault(lead, fault, sit_or_refused(lead.c, 2, 3))
+    if seats:
+        lead.two, lead.three = seats
+        lead.c.may_give_up(1)
+        await lead.check_promises()
+    return bool(seats)
+
+
 async def failed_start(lead: Leader, fault: Fault, dies_at: int = 0) -> None:
     """A start meets a fault. The node refuses, or has all that it promised.
     """
-    c = lead.c
     await lead.go_on()
-    await (die_alone(lead, dies_at) if dies_at else c.power_cut(1))
-    seats = await with_fault(lead, fault, sit_or_refused(c, 2, 3))
-    if seats:
-        lead.two, lead.three = seats
-        c.may_give_up(1)
-        await lead.check_promises()
+    await (die_alone(lead, dies_at) if dies_at else lead.c.power_cut(1))
+    if await _start_with_fault(lead, fault):
         await lead.go_on()
     await lead.restart()
+
+
+async def _failed_starts_with_files(lead: Leader) -> None:
+    """The log has several files, and the process dies while it makes another.
+    Each operation of the next start fails in turn."""
+    c = lead.c
+    await lead.go_on()
+    for index in range(lead.top + 1, lead.top + 4):
+        lead.sizes[index] = FILE * 3 // 4
+    for _ in range(2):
+        await lead.go_on()
+    await c.disk.set(1, through=1)
+    await die_alone(lead, 1)
+    await c.disk.set(1, through=0)
+    await c.start(1)
+    await lead.sit()
+    for n in range(1, await count_of(lead, "operations", lead.restart()) + 1):
+        await c.power_cut(1)
+        await _start_with_fault(lead, {"error_at": (n, 1)})
+    await lead.restart()
+
+
+async def _failed_chunk_and_take(lead: Leader, n: int) -> None:
+    """The n-th operation for a first chunk fails, and then the first sync of
+    the node's own snapshot, which undoes every name that is not durable."""
+    await lead.go_on()
+    it = lead.transfer(lead.top + 2, next_state(lead), 2)
+    await with_fault(lead, {"error_at": (n, 1)}, lead.chunk(it))
+    await with_fault(lead, {"fail_at": 1}, lead.snapshot())
+    await lead.finish(it)
+    await lead.restart()
+
+
+async def _beside_removals(lead: Leader, files: int, sync: int, sync_us: int,
+                           is_snapshot: bool) -> None:
+    """While some old segments are being removed, the node takes a snapshot or
+    starts a segment. One sync fails, and then the power."""
+    c = lead.c
+    size = c.config["segment_bytes"] // 2 + 52  # one entry per segment
+    for _ in range(files):
+        lead.sizes[lead.top + 1] = size
+        await lead.go_on()
+    await c.disk.set(1, op_us=1000 * STEP_MS, sync_us=sync_us)
+    await lead.snapshot()
+    if is_snapshot:
+        lead.has_no_ops = True  # both snapshots have the same size
+        await lead.go_on()
+        lead.has_no_ops = False
+    lead.sizes[lead.top + 1] = size
+    await with_fault(lead, {"fail_at": sync},
+                     lead.snapshot() if is_snapshot else lead.go_on())
+    with c.hint("Another sync of the directory can undo your new name, "
+                "although your own sync returns OK."):
+        await lead.restart()
 
 
 async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
@@ -247,6 +306,10 @@ async def any_step_fails(c):
         if c.now_ms() < LAST_MS:
             await case(lead, *details)
             tried += 1
+    if c.kit_at_least("1.10"):
+        for n in range(1, 5):
+            await _failed_chunk_and_take(lead, n)
+        await _failed_starts_with_files(lead)
     return f"{tried} faults"
 
 
