@@ -4,6 +4,7 @@ and a vote whose file goes."""
 from __future__ import annotations
 
 import asyncio
+import itertools
 from typing import Any, Dict, List, Optional
 
 from conclave import RESTORE, SNAPSHOT, Failure, Method, test, try_start
@@ -432,6 +433,18 @@ async def propose_at_sync(c: Any, data: bytes, number: int,
         await c.log.propose(1, data, SOON_S)
 
 
+async def _crash_during_removals(c: Any) -> None:
+    """A command starts a new file while the old ones are being removed. The
+    crash keeps every removal."""
+    for count, sync in itertools.product((3, 4), range(4, 10)):
+        await c.disk.set(1, torn=0, sync_us=4000, names=255)
+        *book, last = commands(f"{count}.{sync}.", count + 1, 3000)
+        await write(c, book)
+        await take_snapshot(c)
+        await c.crash_at(1, "sync", sync)
+        await crash_among(c, propose_soon(c, last, 0))
+
+
 # In the simulated world only: it counts writes and syncs.
 @test("A crash during compaction loses nothing while commands continue",
       part="B", points=1,
@@ -442,7 +455,8 @@ async def crash_at_the_cut(c):
     rounds, a command that needs a new file arrives during the last sync of the
     snapshot. In the other rounds, a command that needs no new file arrives one
     sync earlier. The node crashes three syncs later, and its disk keeps a
-    random part of the unsynced data. The test runs many rounds."""
+    random part of the unsynced data. In the last rounds, the command arrives
+    just after the snapshot."""
     await leads(c)
     await write(c, [b"first"])
     await c.sleep(40)
@@ -461,4 +475,6 @@ async def crash_at_the_cut(c):
         await crash_among(
             c, snapshot, propose_at_sync(c, b"%d" % number + bytes(size),
                                          begun + late, snapshot))
+    if c.kit_at_least("1.10"):
+        await _crash_during_removals(c)
     await has_all(c, [1])

@@ -416,8 +416,8 @@ async def _send_shorter_snapshot(c: Cluster) -> None:
             await three.reply(frame, next_offset=end)
         await snapshot(0)
         await three.reply(frame, next_offset=end)
-        with c.hint("Start a new snapshot's transfer at offset 0. It may be "
-                    "shorter than the previous one."):
+        c.note(f"the new snapshot has fewer than the {end} bytes sent so far")
+        with c.hint("Start a new snapshot's transfer at offset 0."):
             await next_chunk(c, three)
 
 
