@@ -1,8 +1,9 @@
 """Points follow harm, also in a solution that has several faults at once.
 
-habits/ holds a solution of labs 2, 3 and 5 whose design is not the reference's,
+habits/ holds a solution of labs 2, 3 and 5 with a design of its own,
 and patches that give it habits seen in students' code. A model wrote both, and
-labelled the harm. The patches of one lab can be combined.
+labelled the harm. The patches of one lab can be combined. Those of lab 4
+change the reference solution, one at a time.
 """
 
 import argparse
@@ -18,12 +19,15 @@ from conclave.reports.report import Report
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 45
+SLOW = 65
 HABITS = pathlib.Path(__file__).with_name("habits")
-LABS = {"election": "2-election", "replication": "3-replication", "kv": "5-kv"}
+LABS = {"election": "2-election", "replication": "3-replication",
+        "persistence": "4-persistence", "kv": "5-kv"}
+OWN_DESIGNS = ("election", "replication", "kv")
 SEEDS = range(5 if IS_FULL else 1)
 SAMPLE = ("vote-reply-has-earlier-term", "heartbeat-clears-vote",
           "success-means-all-entries", "commits-old-terms", "no-no-op",
+          "new-term-declines-chunk", "one-image",
           "write-has-rpc-timeout", "old-request-is-a-repeat", "wrong-sum")
 
 
@@ -35,7 +39,7 @@ def habits_of(lab):
 
 def solution_with(lab, habits):
     directory = LABS[lab]
-    files = {path.name: ""
+    files = {path.name: "" if lab in OWN_DESIGNS else path.read_text()
              for path in (ROOT / "solution" / directory).glob("*.[ch]")}
     for path in (HABITS / directory).glob("*.[ch]"):
         files[path.name] = path.read_text()
@@ -67,14 +71,14 @@ def price(lab, *habits):
 class Habits(unittest.TestCase):
     def test_any_minor_habit_beats_any_unsafe_one(self):
         allowed = {planted.MINOR: range(1, 13), planted.STALLS: range(1, 101),
-                   planted.UNSAFE: range(15, 101)}
+                   planted.UNSAFE: range(15, 101), "none": [0]}
         for lab in LABS:
             for habit, harm in habits_of(lab).items():
                 if IS_FULL or habit in SAMPLE:
                     self.assertIn(price(lab, habit), allowed[harm], habit)
 
     def test_repairing_a_habit_never_lowers_the_score(self):
-        for lab in LABS if IS_FULL else ["election"]:
+        for lab in OWN_DESIGNS if IS_FULL else ["election"]:
             for seed in SEEDS:
                 rng = random.Random(seed)
                 habits = rng.sample(list(habits_of(lab)), rng.randint(3, 5))

@@ -111,13 +111,22 @@ async def votes_with_space(c: Cluster) -> None:
                      "space",
             observed="it did not grant the vote",
             hint="A failure of await_wal_files_room must not stop the store.")
+    if c.alive(1) and c.kit_at_least("1.10"):
+        await c.disk.set(1, sync_us=SLOW_US)
+        votes = await asyncio.gather(grants(c, two, term + 1),
+                                     grants(c, two, term + 1))
+        c.check(all(votes), observed=f"it granted {sum(votes)} of them",
+                expected="node 1 grants both copies of a RequestVote that "
+                         "wait for one successful sync",
+                hint="Return DISK_FULL only to the callers of the batch that "
+                     "failed.")
 
 
 @_test("A disk with too little space is treated like a full one", rule=FULL,
        config={**FILES, "min_room_mb": 1}, needs="continues_with_space")
 async def large_batch_waits_for_space(c: Cluster) -> None:
-    """A large entry finds no free space. If the node continues after that, the
-    next one finds space for a segment of the usual size, but not for itself."""
+    """A large entry finds no free space. If the node continues after that,
+    the next one finds space for a usual segment, but not for itself."""
     two, = await sit(c, 2)
     book = commands("entry ", 3, 30_000)
     await _store(two, book[:1])
@@ -132,5 +141,5 @@ async def large_batch_waits_for_space(c: Cluster) -> None:
         with c.hint("Make a segment that is large enough for its first "
                     "batch, so that the batch's write needs no more space."):
             c.check(c.alive(1), node=1, observed="it exited",
-                    expected="node 1 waits for space, as it did on a full disk")
+                    expected="node 1 waits for space, as on a full disk")
             await _store(two, book[:last + 1], last)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 
 from conclave import Cluster
 from conclave.language._durations import (WIDTH_HINT, long_durations_ms,
@@ -20,14 +21,17 @@ from .words import (SOON_S, commands, has_book, state_of, stopped,
 @_follower_test("A failed read is not a missing snapshot",
                 rule="labs/4-persistence/README.md, Task 9a")
 async def unreadable_snapshot(c: Cluster) -> None:
-    """Each of the first disk operations of a restart fails in turn."""
+    """Each of the first disk operations of a restart fails in turn, alone or
+    with all later ones."""
     two, _ = await sit(c, 2, 3)
     book = commands("entry ", 3)
     await _apply(c, two, book)
     await take_snapshot(c)
-    for operation in range(1, 21):
+    counts = (1, 100_000) if c.kit_at_least("1.10") else (1,)
+    for count, operation in itertools.product(counts, range(1, 21)):
         await c.power_cut(1)
-        await c.disk.set(1, error_at=(operation, 1))
+        await c.disk.set(1, error_at=(operation, count),
+                         op_us=1000 if count > 1 else 0)
         if await sit_or_refused(c, 2):
             with c.hint("Only DISK_NOT_FOUND means that there is no snapshot. "
                         "Return any other error."):

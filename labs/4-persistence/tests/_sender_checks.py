@@ -17,7 +17,8 @@ from .seat import sit
 from .send import CHUNKS, lead_with_snapshot, next_chunk, whole_snapshot
 from .words import SOON_S, TAKEN, commit_past_tail, stopped, take_snapshot
 
-_zero_test = functools.partial(_test, ids=[0, 1, 2], peers=[0, 2], config=SEDATE)
+_zero_test = functools.partial(_test, ids=[0, 1, 2], peers=[0, 2],
+                               config=SEDATE)
 
 
 @_test("A next_offset of the state's size ends the transfer", config=CHUNKS,
@@ -29,9 +30,10 @@ async def transfer_ends_at_size(c: Cluster) -> None:
         frame = await whole_snapshot(c, three, led)
         size = frame.msg["offset"] + len(frame.msg["data"])
         await three.reply(frame, next_offset=size)
-        c.check((await three.asked()).method != Method.INSTALL_SNAPSHOT, node=1,
-                expected=f"no further chunk, because node 3 has all {size} bytes",
-                observed="node 1 sent another chunk")
+        c.check((await three.asked()).method != Method.INSTALL_SNAPSHOT,
+                expected="no further chunk, because node 3 has all "
+                         f"{size} bytes",
+                observed="node 1 sent another chunk", node=1)
     finally:
         await stopped([following])
 
@@ -55,9 +57,9 @@ async def no_chunk_after_deposal(c: Cluster) -> None:
     await c.sleep(CHUNKS["heartbeat_ms"])
     for sent in c.frames[since:]:
         c.check(sent.method != Method.INSTALL_SNAPSHOT, node=1,
-                expected=f"node 1 sends no chunk after it has seen term {term}",
+                expected=f"node 1 sends no chunk after it sees term {term}",
                 observed=f"it sent one in frame {sent.n}",
-                hint="Check the role and the term between the read and the call.")
+                hint="Check the role and the term again after the read.")
 
 
 @contextlib.asynccontextmanager
@@ -96,10 +98,12 @@ async def postponed_for_node_zero(c: Cluster) -> None:
 @_zero_test("The log is also kept for node 0", rule=_TASK + "15b",
             needs="two_transfers")
 async def log_kept_for_node_zero(c: Cluster) -> None:
-    """Node 0's transfer ends when the next snapshot is due."""
+    """Node 0's transfer ends when the next snapshot is due. Two more commands
+    arrive before it has caught up."""
     async with _slow_transfer(c) as turn:
         await turn.three.finish()
-        await turn.one_more()
+        for _ in range(2):
+            await turn.one_more()
         _check_same_snapshot(turn, "node 0 is sent the entries after the "
                                    "snapshot that it has just received")
 
@@ -107,8 +111,8 @@ async def log_kept_for_node_zero(c: Cluster) -> None:
 @_test("The log is kept only for a follower that received a snapshot",
        config=SEDATE, rule=TAKEN)
 async def compacts_without_transfer(c: Cluster) -> None:
-    """Node 3 is up to date at the first snapshot, and misses all entries of the
-    second. It must then need that snapshot."""
+    """Node 3 is up to date at the first snapshot, and misses all entries of
+    the second. It must then need that snapshot."""
     two, seat = await sit(c, 2, 3)
     tasks = [asyncio.ensure_future(seat.follow())]
     try:

@@ -65,8 +65,8 @@ async def chunk_term_is_durable(c: Cluster) -> None:
 
 
 async def _repeat_after_timeouts(c: Cluster, two: Seat, term: int) -> None:
-    """A new leader repeats its chunk just within the shortest election timeout,
-    so a reset is too late even when the request's deadline ends the wait."""
+    """A new leader repeats its chunk just within the shortest election
+    timeout, so even a reset at the request's deadline is too late."""
     since = len(c.frames)
     await c.disk.set(1, sync_us=400_000)
     for _ in range(10):
@@ -78,7 +78,7 @@ async def _repeat_after_timeouts(c: Cluster, two: Seat, term: int) -> None:
         await c.disk.set(1, sync_us=0)
     c.check(all(frame.method != Method.REQUEST_VOTE
                 for frame in c.frames[since:]), node=1,
-            expected=f"chunks keep node 1 a follower while it syncs term {term}",
+            expected=f"node 1 stays a follower while it syncs term {term}",
             observed="it started an election",
             hint="Call election_heard_leader before any await_.")
 

@@ -82,6 +82,20 @@ async def die_alone(c: Any, seat: Seat, term: int) -> List[Seat]:
     return await sit(c, 2, 3)
 
 
+async def _first_vote_fails(c: Any, two: Seat) -> List[Seat]:
+    """A sync fails for a new node, whose store may have no file yet."""
+    c.may_give_up(1)
+    await c.disk.set(1, fail_at=1)
+    msg = await said(c, two, Method.REQUEST_VOTE, term=1, candidate=2)
+    two, three = await sit_after_fault(c, 2, 3)
+    if msg and msg["granted"]:
+        c.check(not (await three.ask_vote(1))["granted"], observed="granted",
+                expected="the vote is refused, because node 1 voted for node "
+                         "2 in term 1",
+                hint="Write no batch if its segment could not be made.")
+    return [two, three]
+
+
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A vote that could not be made durable is not granted",
       part="A", points=2,
@@ -93,6 +107,8 @@ async def vote_on_bad_disk(c):
     1's process crashes. If the candidate gets the vote, node 1 must remember
     that vote after a restart."""
     two, three = await sit(c, 2, 3)
+    if c.kit_at_least("1.10"):
+        two, three = await _first_vote_fails(c, two)
     await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
     term = 10
     for fault in ("a sync fails", "the next one fails", "full", "node 1 dies"):
@@ -436,7 +452,7 @@ async def propose_at_sync(c: Any, data: bytes, number: int,
 async def _crash_during_removals(c: Any) -> None:
     """A command starts a new file while the old ones are being removed. The
     crash keeps every removal."""
-    for count, sync in itertools.product((3, 4), range(4, 10)):
+    for count, sync in itertools.product((1, 2, 3), range(5, 9)):
         await c.disk.set(1, torn=0, sync_us=4000, names=255)
         *book, last = commands(f"{count}.{sync}.", count + 1, 3000)
         await write(c, book)

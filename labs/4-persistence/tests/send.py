@@ -123,7 +123,8 @@ async def send_in_chunks(c):
                 await c.log.propose(1, b"not in it", SOON_S)
                 await take_snapshot(c)
             is_held = done and c.kit_at_least("1.10")
-            await three.reply(frame, next_offset=HELD if is_held else len(have))
+            await three.reply(frame,
+                              next_offset=HELD if is_held else len(have))
             if done:
                 break
         c.check(forgot == 2 and done, expected="the leader restarts the "
@@ -289,10 +290,7 @@ async def transfer_broken_off(c):
                 "whole snapshot",
                 observed=f"node 3 received {len(have)} bytes but no final "
                          "chunk; the last request had offset "
-                         f"{frame.msg['offset']}",
-                hint="After a failed call, continue from the offset that the "
-                     "follower asks for. If you do not know that offset, "
-                     "start at offset 0.")
+                         f"{frame.msg['offset']}")
     finally:
         following.cancel()
 
@@ -366,7 +364,8 @@ async def _crawl(c: Cluster, three: Seat, frame: Any, led: List[Any],
     """Node 3 accepts one byte of each chunk while node 1 takes a snapshot."""
     taking = asyncio.ensure_future(snapshot)
     while not taking.done():
-        await three.reply(frame, next_offset=min(frame.msg["offset"] + 1, PIECE))
+        await three.reply(frame,
+                          next_offset=min(frame.msg["offset"] + 1, PIECE))
         frame = await next_chunk(c, three)
         check_piece(c, frame.msg, led)
     await taking

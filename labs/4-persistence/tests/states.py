@@ -10,8 +10,8 @@ from conclave import Cluster, test
 from .leader import Leader, filled_state, pieces_state
 from .seat import sit_or_refused
 from .steps import (ANY_STEP, BESIDE_MS, STEP_MS, Fault, _beside_removals,
-                    begin, beside_the_log, count_of, failed_start,
-                    until_it_stalls, with_fault)
+                    _transfer_beside_removals, begin, beside_the_log, count_of,
+                    failed_start, until_it_stalls, with_fault)
 from .words import CALM
 
 CHUNKS = 3
@@ -24,8 +24,8 @@ CHUNKS = 3
 async def equal_snapshots(c: Cluster) -> None:
     """All snapshots have the same size and term, and differ only in their
     index. While one is installed, the log's sync of the directory fails at
-    each step in turn. Then the power fails. This is repeated with the node's
-    own snapshots, while old segments are being removed."""
+    each step in turn. Then the power fails. In further rounds, a snapshot is
+    taken or received while old segments are being removed."""
     lead = await begin(c, filled_state(1, 2000))
     for sync_us in 0, 1000 * STEP_MS:
         for after_ms in BESIDE_MS:
@@ -36,6 +36,8 @@ async def equal_snapshots(c: Cluster) -> None:
         for sync_us, sync in itertools.product((500, 1500), range(6, 12)):
             await _beside_removals(lead, 12, sync, sync_us, True)
             await lead.finish(lead.transfer(lead.top + 1, lead.same_state, 1))
+        for sync_us, sync in itertools.product((1500, 2500, 4000), (1, 2)):
+            await _transfer_beside_removals(lead, sync, sync_us)
 
 
 async def failed_restore(lead: Leader, fault: Fault) -> None:

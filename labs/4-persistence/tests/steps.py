@@ -24,6 +24,8 @@ ANY_STEP = ("labs/4-persistence/README.md, Task 11: if any step fails, the "
 
 EVERY_SYNC = ("Check the outcome of every sync. A successful last sync of a "
               "file does not make up for an earlier sync that failed.")
+_SHARED_DIRECTORY = ("Another sync of the directory can undo your new name, "
+                     "although your own sync returns OK.")
 
 Fault = Dict[str, Any]
 
@@ -215,26 +217,47 @@ async def _failed_chunk_and_take(lead: Leader, n: int) -> None:
     await lead.restart()
 
 
+def _next_entry_fills_file(lead: Leader) -> None:
+    """A segment holds only one entry of this size."""
+    lead.sizes[lead.top + 1] = lead.c.config["segment_bytes"] // 2 + 52
+
+
+async def _start_removals(lead: Leader, files: int, sync_us: int) -> None:
+    """A snapshot on a slow disk makes this many segments obsolete."""
+    for _ in range(files):
+        _next_entry_fills_file(lead)
+        await lead.go_on()
+    await lead.c.disk.set(1, op_us=1000 * STEP_MS, sync_us=sync_us)
+    await lead.snapshot()
+
+
 async def _beside_removals(lead: Leader, files: int, sync: int, sync_us: int,
                            is_snapshot: bool) -> None:
-    """While some old segments are being removed, the node takes a snapshot or
+    """While old segments are being removed, the node takes a snapshot or
     starts a segment. One sync fails, and then the power."""
-    c = lead.c
-    size = c.config["segment_bytes"] // 2 + 52  # one entry per segment
-    for _ in range(files):
-        lead.sizes[lead.top + 1] = size
-        await lead.go_on()
-    await c.disk.set(1, op_us=1000 * STEP_MS, sync_us=sync_us)
-    await lead.snapshot()
+    await _start_removals(lead, files, sync_us)
     if is_snapshot:
         lead.has_no_ops = True  # both snapshots have the same size
         await lead.go_on()
         lead.has_no_ops = False
-    lead.sizes[lead.top + 1] = size
+    _next_entry_fills_file(lead)
     await with_fault(lead, {"fail_at": sync},
                      lead.snapshot() if is_snapshot else lead.go_on())
-    with c.hint("Another sync of the directory can undo your new name, "
-                "although your own sync returns OK."):
+    if is_snapshot and lead.c.kit_at_least("1.10"):
+        await lead.snapshot()
+    with lead.c.hint(_SHARED_DIRECTORY):
+        await lead.restart()
+
+
+async def _transfer_beside_removals(lead: Leader, sync: int,
+                                    sync_us: int) -> None:
+    """The same, while a transfer replaces one with a longer file."""
+    await _start_removals(lead, 7, sync_us)
+    await lead.chunk(lead.transfer(lead.top + 1, filled_state(1, 6000), 2))
+    it = lead.transfer(lead.top + 1, next_state(lead), 1)
+    await with_fault(lead, {"fail_at": sync}, lead.chunk(it))
+    await lead.finish(it)
+    with lead.c.hint(_SHARED_DIRECTORY):
         await lead.restart()
 
 
