@@ -47,6 +47,16 @@ def _corruptions(c: Cluster, image: _Image, region: Region
            {**image, name: bytes(data)})
 
 
+def _header_flips(image: _Image, region: Region
+                  ) -> Iterator[Tuple[str, _Image]]:
+    """Like _corruptions, with a flip in each of the region's first words."""
+    name, start, end = region
+    for at in range(start, end, 4)[:10]:
+        flipped = bytes([image[name][at] ^ 2])
+        yield (f"bit 1 flips in byte {at} of {name}",
+               _overwritten(image, Region(name, at, at + 1), flipped))
+
+
 async def _replace_disk(c: Cluster, what: str, image: _Image) -> None:
     """Stops node 1, and gives it a damaged disk."""
     if c.alive(1):

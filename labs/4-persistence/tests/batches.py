@@ -9,7 +9,8 @@ from typing import Dict, List, Tuple
 
 from conclave import Cluster, Region, changed, test
 
-from ._corruption import _corruptions, _overwritten, _replace_disk
+from ._corruption import (_corruptions, _header_flips, _overwritten,
+                          _replace_disk)
 from .damage import check_kept, check_refusal, largest, with_entries
 from .seat import Seat, sit, sit_or_refused
 from .words import CALM, DAMAGE, has_book
@@ -135,6 +136,8 @@ async def _damage_long_file(c: Cluster) -> None:
         if region.end > size:
             continue    # the store has moved that batch
         cases = list(_corruptions(c, image, region))
+        if number == 0 and c.kit_at_least("1.10"):
+            cases += _header_flips(image, region)
         if region.name == last.name == regions[-1].name and \
                 region.end < last.end <= regions[-1].start:
             several = region._replace(end=last.end)

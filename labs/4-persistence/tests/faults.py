@@ -315,8 +315,9 @@ async def snapshot_without_room(c):
     if is_timed and not has_ended:
         await c.sleep(22_000)
     await c.disk.set(1, full=ROOM, op_us=0)
-    if has_ended:
+    if has_ended:  # perhaps before its log was long
         await back(c)
+        await write(c, commands("again", SHORT // 2, 300))
     await c.until(lambda: any(act.kind in (SNAPSHOT, RESTORE)
                               for act in latest_life(c, 1)),
                   what="a snapshot is taken once the disk has free space",

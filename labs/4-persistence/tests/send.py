@@ -384,7 +384,7 @@ async def _leading_again(c: Cluster) -> AsyncIterator[Seat]:
 
 
 async def _send_during_fault(c: Cluster, n: int, led: List[Any]) -> None:
-    """The n-th operation fails while node 1 takes a snapshot and reads chunks."""
+    """The n-th operation fails while node 1 takes and sends snapshots."""
     async with _leading_again(c) as three:
         led.append(await c.log.propose(1, b"during fault %d" % n, SOON_S))
         frame = await next_chunk(c, three)
