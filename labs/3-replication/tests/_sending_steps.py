@@ -256,7 +256,8 @@ async def success_after_rejection(c: Cluster) -> None:
     then succeeds."""
     two, _ = await _idle_leader(c)
     two.holding = True
-    proposals, (first, second, *_) = await under_way(c, two, [b"a", b"b"])
+    proposals, held = await under_way(c, two, [b"a", b"b"])
+    first, second = held[:2]
     await two.answer(second)
     await c.sleep(100)
     c.note("node 2 has rejected 'b', and now acknowledges 'a'")
