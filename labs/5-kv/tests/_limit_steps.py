@@ -11,7 +11,8 @@ from conclave import Cluster, Method
 from ._steps import _COMPACTING, _send_snapshot, _step
 from .reads import any_reads
 from .stalls import EXPIRED, RESTARTED, SILENT, STALLED, stalled
-from .words import HOUR_MS, leader, says
+from .words import BRISK, HOUR_MS, leader, says
+from .writes import _slow_write
 
 _PIECE_BYTES = 64 << 10  # MACHINE_PIECE_BYTES
 
@@ -126,3 +127,9 @@ async def refused_promptly(c: Cluster) -> None:
                   what="the reads return when node 1 steps down", limit_s=0.1,
                   hint="Wait on raft.progress, and check the role and the "
                        "term after every wait.")
+
+
+@_step("1a", "B", "A write has no timeout", config=BRISK, worlds=("sim",))
+async def no_write_timeout(c: Cluster) -> None:
+    """The sync of a SET's entry takes 31 to 62 s."""
+    await _slow_write(c)
