@@ -205,9 +205,9 @@ def _run(root: pathlib.Path, options: argparse.Namespace, report: Report
         outcomes = _run_lab(root, labs, course, population, mutants,
                             options, report)
         problems += summary.problems(population, explained, outcomes)
-        if mutants and not outcomes:
-            listed = [mutant.name for mutant in mutants]
-            heading += f" ({summary.classes(listed, explained)})"
+        known = explained.keys() & {mutant.name for mutant in mutants}
+        if known and not outcomes:
+            heading += f"; explained: {summary.classes(known, explained)}"
         totals += [heading, *summary.counts(explained, outcomes)]
     for line in (*problems, "", *totals):
         report.line(line)
