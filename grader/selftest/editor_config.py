@@ -13,7 +13,8 @@ def main() -> None:
     config = {"include": ["grader", "labs", "solution"],
               "extraPaths": [os.path.relpath(path, ROOT) for path in paths],
               "pythonVersion": "3.9"}
-    (ROOT / "pyrightconfig.json").write_text(json.dumps(config, indent=2) + "\n")
+    text = json.dumps(config, indent=2) + "\n"
+    (ROOT / "pyrightconfig.json").write_text(text)
 
 
 if __name__ == "__main__":

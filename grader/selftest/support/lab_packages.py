@@ -9,7 +9,7 @@ from paths import ROOT
 
 
 def link_lab_packages() -> pathlib.Path:
-    """Returns a directory with one link per lab, such as conclave_lab_1_rpc."""
+    """Returns a directory with a link per lab, such as conclave_lab_1_rpc."""
     top = ROOT / "build" / "lab-packages"
     top.mkdir(parents=True, exist_ok=True)
     for tests in ROOT.glob("labs/*/tests"):

@@ -130,17 +130,19 @@ class Drawn:
         self.c.check(
             is_so(wanted, reply, error), node=self.node, rule=rule, hint=hint,
             violates="one-store" if _is_other_value(words, wanted, reply)
-            else _harm.unsafe_if(self.c, self._shows_wrong_value(words, wanted, reply)),
+            else _harm.unsafe_if(
+                self.c, self._shows_wrong_value(words, wanted, reply)),
             subject=subject_of(words),
             expected=f"{describe(words)} returns {in_words(wanted)}",
             observed=f"node {self.node} returned {describe_reply(reply)}")
 
-    def _shows_wrong_value(self, words: Words, wanted: Any, reply: Any) -> bool:
+    def _shows_wrong_value(self, words: Words, wanted: Any,
+                           reply: Any) -> bool:
         """Also true for a lost or deleted value, but not for one that only
         outlives its expiry."""
         if words[0] == "GETM":
-            wanted, reply = (pair[0] if isinstance(pair, list) and pair else pair
-                             for pair in (wanted, reply))
+            wanted, reply = (pair[0] if isinstance(pair, list) and pair
+                             else pair for pair in (wanted, reply))
         has_expired = any(key in self.model.gone for key in words[1:])
         return words[0] in ("GET", "GETM", "MGET") and not has_expired \
             and _harm.is_wrong_value(wanted, reply)

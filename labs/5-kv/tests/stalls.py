@@ -96,7 +96,8 @@ class Stalls:
         self.tasks: List["asyncio.Future[Any]"] = []   # one for each ask
         self._is_stalled = False
         self._deposed = asyncio.Event()
-        self._retrying = asyncio.Lock()  # Retries take turns, to avoid overload.
+        # Retries take turns, to avoid overload.
+        self._retrying = asyncio.Lock()
         self._stored: List[Any] = []   # the log before the clients asked
         self._lost: List[Ask] = []     # an earlier copy may be in the log
 
@@ -200,9 +201,11 @@ class Stalls:
         async with self._retrying:
             for pause_ms in _harm.retry_pauses_ms(self.c):
                 with contextlib.suppress(asyncio.TimeoutError):
-                    await asyncio.wait_for(self._deposed.wait(), pause_ms / 1000)
+                    await asyncio.wait_for(self._deposed.wait(),
+                                           pause_ms / 1000)
                 if self._deposed.is_set() or not all(
-                        _harm.can_retry(words, reply) for words in one.commands):
+                        _harm.can_retry(words, reply)
+                        for words in one.commands):
                     return _GAVE_UP
                 reply = await self._send(one)
                 if not self._excuse_refusal(one, reply):
@@ -325,7 +328,8 @@ class Stalls:
             why += (", so other nodes may have newer values, and a read never "
                     "returns LOST")
         self._check_truthful(one, reply, term)
-        is_harmless = word_of(reply) == "BUSY" or one.is_read() and word_of(reply)
+        is_harmless = word_of(reply) == "BUSY" or (
+            one.is_read() and word_of(reply))
         with self.c.aside(unless=not is_harmless):
             self.c.check(
                 word_of(reply) in words, node=1, rule=ANSWERS,
@@ -333,7 +337,7 @@ class Stalls:
                 + why, observed=f"node 1 returned {describe_reply(reply)}")
 
     def _check_truthful(self, one: Ask, reply: Any, term: int) -> None:
-        """Once a write's entry has been sent, the only true refusal is LOST."""
+        """Once a write's entry is sent, the only true refusal is LOST."""
         if not one.key or word_of(reply) == "LOST" or one in self._lost:
             return
         was_sent = any(
@@ -346,8 +350,8 @@ class Stalls:
                      "follower that was sent the entry may still commit it",
             observed=f"node 1 returned {describe_reply(reply)}",
             hint="MOVED, CLUSTERDOWN and BUSY mean that the write was not "
-                 "executed, so the client sends it again. If the first attempt "
-                 "also takes effect, the write is executed twice.")
+                 "executed, so the client sends it again. If the first "
+                 "attempt also takes effect, the write is executed twice.")
 
 
 async def stalled(c: Cluster, prepare: Prepare, first: Sequence[Ask] = ()
