@@ -7,6 +7,7 @@ import re
 import textwrap
 from typing import Dict, List, Optional, Sequence, Tuple
 
+from ..common.defects import Defect
 from ..common.failure import CRASHED
 from ..course.results import TestResult
 from . import compiler, stacks
@@ -47,6 +48,8 @@ def explain(test: TestResult, sources: Sources) -> None:
     if test.headline.status != CRASHED and not test.headline.defect:
         # A call of node_fatal, also in the kit, has only noticed a problem.
         test.evidence.diagnosis_label = "exited"
+    elif test.headline.defect is Defect.ASSERTION:  # So has an assertion.
+        test.evidence.diagnosis_label = "noticed"
     if test.headline.status == CRASHED:  # The student words other ends.
         test.hint = test.verdict.defect.hint or bug.hint or test.hint
         test.evidence.line_hint = bug.line_hint

@@ -10,10 +10,11 @@ from conclave import Cluster, Failure, test as scenario
 from conclave.course import causes, tasks
 from conclave.course.results import LabResult, Run, TestResult
 from conclave.course.rule import Rule
-from conclave.engine import verdict
+from conclave.engine import evidence, verdict
 from conclave.language.client import pairs_in
 from conclave.observed import commands, exchanges, own_log
-from conclave.observed.frames import Method, encode_reply, encode_request
+from conclave.observed.frames import (Frame, Method, encode_reply,
+                                      encode_request)
 from conclave.observed.record import Record
 from conclave.reports import hints, telling
 from paths import ROOT
@@ -168,3 +169,13 @@ class Evidence(unittest.TestCase):
     def test_inline_commands_of_a_pipeline_are_told_apart(self):
         self.assertEqual(commands.pipelined(b"SET a 1\r\nGET a\r\n"),
                          [(b"SET", b"a", b"1"), (b"GET", b"a")])
+
+    def test_only_a_nodes_own_whole_message_is_called_malformed(self):
+        empty = Frame("REQUEST", Method.REQUEST_VOTE, 1, b"", n=4, frm=1)
+        others = [replace(empty, frm=2), replace(empty, size=9),
+                  replace(empty, type="PING")]
+        cluster = mock.Mock(nodes=[1], frames=others)
+        self.assertIsNone(evidence.undecodable(cluster))
+        cluster.frames = [empty, *others]
+        self.assertIn("node 1's RequestVote request",
+                      evidence.undecodable(cluster).expected)

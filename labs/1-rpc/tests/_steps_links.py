@@ -43,8 +43,7 @@ async def pauses_double(c: Cluster) -> None:
             observed=f"await_retry took {took_ms:.0f} ms")
 
 
-@step_check("0d", "warmup", "An overdue tick does not get a negative delay",
-            hint="Times are unsigned, so compare them before you subtract.")
+@step_check("0d", "warmup", "An overdue tick runs without a delay")
 async def overdue_ticks(c: Cluster) -> None:
     """The first tick takes two and a half periods."""
     await c.start()

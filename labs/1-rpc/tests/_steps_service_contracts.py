@@ -97,9 +97,7 @@ async def sessions_numbered(c: Cluster) -> None:
                  "opened", hint="The struct arrives uninitialized.")
 
 
-@step_check("10c", "B", "A waiting request that is cancelled never runs",
-            hint="Wait for the earlier operation under the request's token, "
-                 "and return the result of a cancelled wait.")
+@step_check("10c", "B", "A waiting request that is cancelled never runs")
 async def waiter_gives_up(c: Cluster) -> None:
     """A client's second add is cancelled while its first still runs."""
     [seat] = await around(c, 1, 2)

@@ -277,10 +277,7 @@ async def requests_are_bounded(c):
                     expected="a request carries at most 4096 bytes of entries, "
                              "or a single entry",
                     observed=f"the request carries {len(sizes)} entries with "
-                             f"{sum(sizes)} bytes in total",
-                    hint="The limit applies to every request, including one "
-                         "with entries of earlier terms. Count "
-                         "ENTRY_HEAD_BYTES with each entry.")
+                             f"{sum(sizes)} bytes in total")
 
 
 async def _check_catch_up(c: Cluster, seat: Follower, count: int) -> None:
