@@ -36,8 +36,8 @@ async def chains_overlap(c: Cluster) -> None:
         await c.cmd(node, "INTERCEPT", f"{side}-inner", "MARK")
         c.note(f"the outer {side} interceptor now waits before it continues")
         await all_at_once(c, 1, [("RPC.CALL", 2, "echo", "x")] * 3)
-        check_answer(c, await c.cmd(node, "INTERCEPT.SEEN", f"{side}-inner"), 3,
-                     f"calls that reached the inner {side} interceptor")
+        check_answer(c, await c.cmd(node, "INTERCEPT.SEEN", f"{side}-inner"),
+                     3, f"calls that reached the inner {side} interceptor")
     if c.kit_at_least("1.10"):
         for node, side in sides:
             await c.cmd(node, "INTERCEPT", f"{side}-outer", "MARK")
