@@ -31,8 +31,8 @@ _RULES_OF_LABS = {
         "grant-term", "vote-granted", "stands"),
     ("election", "replication", "persistence"): (
         "silence", "steps-down", "old-term", "term-taken", "sender", "decodes",
-        "term-durable", "durable"),
-    ("election", "persistence"): ("term-kept", "vote-kept"),
+        "term-durable", "durable", "term-kept"),
+    ("election", "persistence"): ("vote-kept",),
     ("replication",): (
         "calm", "leader-append-only", "log-matching", "leader-completeness",
         "commit-quorum", "commit-own-term", "commit-kept", "own-disk",
