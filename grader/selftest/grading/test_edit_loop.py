@@ -94,7 +94,8 @@ class EditLoop(unittest.TestCase):
         seeds = tests["one_vote_a_term"]["failed_seeds"]
         self.assertEqual(status, 1, text)
         self.assertTrue(0 < len(seeds) < 12, seeds)
-        self.assertIn(", ".join(map(str, seeds)), text[-1500:])
+        last_screen = "\n".join(text.splitlines()[-40:])
+        self.assertIn(", ".join(map(str, seeds)), last_screen)
         rerun = self.grade("--failed")[2]["one_vote_a_term"]
         self.assertEqual((rerun["status"], rerun["seed"]),
                          ("failed", seeds[-1]))

@@ -28,8 +28,7 @@ class StandardTools(unittest.TestCase):
     def pytest(self, *arguments):
         if not importlib.util.find_spec("pytest"):
             self.skipTest("pytest is not installed")
-        done = python("-m", "pytest", "-q", "-p", "no:cacheprovider",
-                      "--assert=plain", *arguments)
+        done = python("-m", "pytest", "-q", "--assert=plain", *arguments)
         self.assertEqual(done.returncode, 0, done.stdout[-3000:])
         return done.stdout
 

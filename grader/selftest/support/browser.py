@@ -28,6 +28,10 @@ def find():
     return next(filter(None, map(shutil.which, NAMES)), None)
 
 
+class NotExecuted(AssertionError):
+    """The browser refused a command, as it does between two pages."""
+
+
 class Browser:
     """One page."""
 
@@ -77,7 +81,7 @@ class Browser:
             answer = self._read()
             if answer.get("id") == self._count:
                 if "error" in answer:
-                    raise AssertionError(f"{method}: {answer['error']}")
+                    raise NotExecuted(f"{method}: {answer['error']}")
                 return answer["result"]
 
     def _read(self):
@@ -108,7 +112,10 @@ class Browser:
         """Waits until an expression is true; its value."""
         limit_s = time.monotonic() + LIMIT_S
         while time.monotonic() < limit_s:
-            value = self.run(script)
+            try:
+                value = self.run(script)
+            except NotExecuted:
+                value = None
             if value:
                 return value
             time.sleep(0.1)

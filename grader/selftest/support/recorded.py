@@ -179,7 +179,7 @@ def with_bug(name):
 
 
 def grade(folder, pages, *arguments, lab="election", **variables):
-    """Returns the output, and the path and data of the only page, if any."""
+    """Returns the output, and the path and data of the last named page."""
     done = subprocess.run(
         [sys.executable, "grader/grade", lab, "--submission", str(folder),
          "--world", "sim", "--html", str(pages), *arguments],
@@ -187,7 +187,8 @@ def grade(folder, pages, *arguments, lab="election", **variables):
         env={**os.environ, "CONCLAVE_STEPS": "1", "CONCLAVE_COURSE": "",
              **variables},
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    page = next(pathlib.Path(pages).glob(f"{lab}-*.html"), None)
+    page = max(pathlib.Path(pages).glob(f"{lab}-*.html"), default=None,
+               key=lambda path: done.stdout.rfind(path.name))
     return done.stdout, page, page and timeline.data_of(page.read_text())
 
 
