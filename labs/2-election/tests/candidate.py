@@ -149,7 +149,8 @@ async def late_vote_not_counted(c):
     """A voter holds each RequestVote until the next term's request arrives,
     and only then grants the old request. The voter never grants a vote in the
     current term. Later, slow syncs delay some requests, so that their calls are
-    still open when the next election starts."""
+    still open when the next election starts. Finally, the node wins an
+    election, which must not make it the leader of a later term."""
     two, three = await sit(c, 2, 3)
     held = await two.asked_for_vote()
     for _ in range(8):
@@ -164,6 +165,22 @@ async def late_vote_not_counted(c):
             while term_of(held) <= delayed_term:
                 held = await _grant_when_over(c, two, held)
     await _elect(c, [two], spare=three)
+    if c.proxy.name == "sim" and c.kit_at_least("1.10"):
+        await _check_victory_expires(c, three, term_of(held) + 1000)
+
+
+async def _check_victory_expires(c: Cluster, rival: Seat, term: int) -> None:
+    """A leader that stays in its old term is safe, so it passes."""
+    c.note(f"node {rival.id} requests a vote in term {term}")
+    await rival.send(Method.REQUEST_VOTE, term=term, candidate=rival.id)
+    await c.sleep(c.config["election_min_ms"] / 2)
+    status = await c.status(1)
+    c.check((status["role"], status["term"]) != ("leader", term),
+            expected="node 1 leads only a term whose election it has won",
+            observed=f"it is the leader of term {term}, in which no peer "
+                     "voted for it",
+            hint="A leader that adopts a higher term must become a follower, "
+                 "because another node can win that term.")
 
 
 async def _grant_when_over(c: Cluster, voter: Seat, held: Frame) -> Frame:

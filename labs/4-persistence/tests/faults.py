@@ -7,10 +7,11 @@ import asyncio
 import itertools
 from typing import Any, Dict, List, Optional
 
-from conclave import RESTORE, SNAPSHOT, Failure, Method, test, try_start
+from conclave import RESTORE, SNAPSHOT, Failure, Method, test
 
 from .install import matches
 from .seat import Seat, sit, sit_again
+from .snapshot import _lose_snapshot
 from .words import (ALONE, CALM, COMPACT, DISK, DURABLE, HELD, KEPT,
                     SLOW_US, SOON_S, back, beginning, commands, has_all,
                     latest_life, leads, leads_again, nothing_left,
@@ -322,16 +323,7 @@ async def snapshot_without_room(c):
                               for act in latest_life(c, 1)),
                   what="a snapshot is taken once the disk has free space",
                   limit_s=SOON_S / 2 if is_timed else SOON_S)
-    await take_snapshot(c)
-    await write(c, [b"behind it"])
-    await c.power_cut(1)
-    state = beginning(first)
-    await c.disk.restore(1, {name: data for name, data in
-                             (await c.disk.image(1)).items() if state not in data})
-    if not await try_start(c, 1):
-        with c.hint("If the log starts after its base and the snapshot is "
-                    "missing, the node must refuse to start."):
-            await has_all(c, [1])
+    await _lose_snapshot(c, first)
 
 
 @test("A delayed chunk does not disturb the current transfer",

@@ -4,9 +4,12 @@ its leader's place."""
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import struct
 from typing import Any, List
 
 from conclave import RESTORE, Method, test
+from conclave.language.seat import ErrorReply
 
 from .model import Model
 from .seat import Seat, sit, sit_again
@@ -72,12 +75,13 @@ async def install_in_chunks(c):
 
 @test("Duplicate and out-of-order chunks are handled correctly",
       part="B", points=1,
-      nodes=2, peers=[2], config=CALM, rule=INSTALL, safety=True)
+      peers=[2, 3], config=CALM, rule=INSTALL, safety=True)
 async def wrong_offsets(c):
     """The leader's chunks are out of order and duplicated, and the first chunk
     to arrive is from the middle of the snapshot. The follower must report the
-    offset that it needs."""
-    two, = await sit(c, 2)
+    offset that it needs. During a second transfer, a new leader starts over
+    with the same state in different bytes."""
+    two, three = await sit(c, 2, 3)
     data = state_of(book(20))
 
     async def piece(start: int, end: int, wanted: int, done: bool = False
@@ -104,6 +108,25 @@ async def wrong_offsets(c):
                      "installed")
     await two._transfer(1, 20, 1, data, len(data), offset=150)
     await has_book(c, 1, book(20), "the snapshot's commands")
+    if c.kit_at_least("1.10"):
+        await _change_leader_in_transfer(c, two, three)
+
+
+async def _change_leader_in_transfer(c: Any, old: Seat, new: Seat) -> None:
+    """The new leader's state machine has split the same state into two pieces,
+    so a mixture of the two snapshots cannot be restored."""
+    data, cut = state_of(book(40)), len(state_of(book(1)))
+    split = b"".join(struct.pack("<I", len(piece)) + piece
+                     for piece in (data[4:cut], data[cut:]))
+    with contextlib.suppress(ErrorReply):  # The follower may still be busy.
+        await old.install(1, 40, 1, data[:100], 0, False)
+    c.note(f"node {new.id} leads term 2, and its snapshot up to entry 40 has "
+           "different bytes")
+    with c.hint("Never combine the chunks of two leaders, even if their "
+                "snapshots end with the same entry."):
+        await new.install_all(2, 40, 1, split, 100)
+        await has_book(c, 1, book(40), "the commands of the new leader's "
+                                       "snapshot")
 
 
 @test("A newer snapshot replaces a partly received one", part="B",

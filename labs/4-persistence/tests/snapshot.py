@@ -108,7 +108,9 @@ async def snapshot_taken(c: Any) -> bool:
 async def die_twice(c):
     """The process crashes at the n-th sync of a snapshot, for every n, and its
     unsynced writes stay in the cache. Then the power fails at the end of one
-    of the restarted node's first few syncs."""
+    of the restarted node's first few syncs. Finally, the snapshot file is
+    lost. The node must refuse to start, or recover every acknowledged command
+    from somewhere else."""
     await leads(c)
     for count in range(5, 300):
         await write(c, [b"alone %d" % count])
@@ -126,6 +128,24 @@ async def die_twice(c):
             await back(c)
         if taken:
             break
+    if c.kit_at_least("1.10"):
+        await _lose_snapshot(c, c.log.commands())
+
+
+async def _lose_snapshot(c: Any, first: List[bytes]) -> None:
+    """Takes a snapshot whose state starts with the commands `first`, and
+    restarts node 1 without it."""
+    await take_snapshot(c)
+    await write(c, [b"behind it"])
+    await c.power_cut(1)
+    state = beginning(first)
+    await c.disk.restore(1, {name: data for name, data in
+                             (await c.disk.image(1)).items() if state not in data})
+    c.note("node 1's snapshot file is deleted", "damage")
+    if not await try_start(c, 1):
+        with c.hint("If the log starts after its base and the snapshot is "
+                    "missing, the node must refuse to start."):
+            await has_all(c, [1])
 
 
 # In the simulated world only: it counts writes and syncs.
