@@ -44,6 +44,10 @@ class EndlessWork(unittest.TestCase):
             self.assertRegex(self.report(*case),
                              r"entry 1 again and again \(at \S+/applier.c:")
 
+    def test_an_applier_that_runs_past_the_end_of_the_log(self):
+        self.assertIn("with term 0, which no entry of a log has", self.report(
+            "raft.last_applied = index; raft.commit_index = index + 1;"))
+
     def test_a_loop_of_small_writes(self):
         self.assertRegex(self.report("for (;;) " + WRITE % 1),
                          r"1000000 disk operations[^(]+\(at \S+/applier.c:")

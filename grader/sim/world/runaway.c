@@ -19,8 +19,8 @@
  * which has no line. */
 #define MAX_WAKEUPS 90000
 
-/* Returns to an applied entry without a rest. machine.c pauses a long series of
- * entries, so such a loop reaches no limit of a single upcall. */
+/* Repeated or nonexistent entries that are applied without a rest. machine.c pauses
+ * a long series of entries, so such a loop reaches no limit of a single upcall. */
 #define MAX_REAPPLIES 100
 
 /* Per struct disk_burst. */
@@ -126,17 +126,19 @@ void runaway_count_write(void)
         stop("wrote to its peers", MAX_WRITES, "times");
 }
 
-void runaway_count_apply(uint64_t index)
+void runaway_count_apply(uint64_t index, uint64_t term)
 {
     struct host *host = guest_running();
     char how[128];
 
     if (host == NULL)
         return;
-    if (index <= host->applied_index && ++host->reapplies == MAX_REAPPLIES) {
-        snprintf(how, sizeof(how),
-                 "endless loop: it applies entry %llu again and again",
-                 (unsigned long long)index);
+    bool is_repeat = index <= host->applied_index;
+    if ((is_repeat || term == 0) && ++host->reapplies == MAX_REAPPLIES) {
+        snprintf(how, sizeof(how), "endless loop: it applies entry %llu %s",
+                 (unsigned long long)index,
+                 is_repeat ? "again and again"
+                           : "with term 0, which no entry of a log has");
         guest_end(END_BUSY, "endless-apply", how);
     }
     host->applied_index = index;

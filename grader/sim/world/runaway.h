@@ -32,7 +32,7 @@ void runaway_begin(struct host *host);
 
 /* Each counts one action of the running node, and does not return at a limit. */
 void runaway_count_write(void);
-void runaway_count_apply(uint64_t index);
+void runaway_count_apply(uint64_t index, uint64_t term);
 void runaway_count_allocation(const struct host *host);
 
 /* The same for a log line. Returns whether the line should be kept. */
