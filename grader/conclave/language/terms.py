@@ -212,7 +212,10 @@ class Cases:
                      hint=TERM_HINT if seen["term"] < term else None,
                      expected=f"node 1, {before}, answers {what} with "
                               + _listed(wanted), observed=_listed(seen))
-        await self._check(before, what, asked[1:])
+        # The leader of node 1's term has taken the votes that node 1 needs.
+        has_lost = step == 0 and sender == "leader" \
+            and self.c.kit_at_least("1.10")
+        await self._check(before, what, [] if has_lost else asked[1:])
         if kind.is_stored:
             is_stored = await kind.is_stored(self.two, term + 5, term)
             self.c.check(is_stored == (step >= 0), node=1,

@@ -220,8 +220,28 @@ async def heard_in_its_own_term(c: Any, candidate_of: Seat, leader: Seat
       rule=CANDIDATES + " 3")
 async def yields_to_leader(c):
     """Node 3 has won the term in which node 1 is a candidate. After node 3's
-    heartbeat, node 1 receives the last vote that it needed."""
+    heartbeat, node 1 must be its follower."""
     two, three = await sit(c, 2, 3)
+    if not c.kit_at_least("1.10"):
+        await _grant_after_heartbeat(c, two, three)
+        return
+    for _ in range(20):  # On a busy machine, the next timeout can come first.
+        term = term_of(await heard_in_its_own_term(c, two, three))
+        status = await c.status(1)
+        # A node in another language need not report its role.
+        field = "role" if "role" in status else "leader"
+        follows = status[field] in ("follower", three.id)
+        if follows or c.proxy.name == "sim":
+            break
+    c.check(follows, node=1,
+            expected=f"node 1 follows node 3, the leader of term {term}",
+            observed=f"its {field} is {status[field]}",
+            hint="election_heard_leader must turn a candidate into a follower.")
+
+
+async def _grant_after_heartbeat(c: Cluster, two: Seat, three: Seat) -> None:
+    """Reproduces earlier kits' grades. No real cluster sends this vote, because
+    node 3 needed it to win."""
     for _ in range(2):
         request = await heard_in_its_own_term(c, two, three)
         await two.grant(request)
@@ -266,13 +286,15 @@ async def knows_its_leader(c):
 
 # In the simulated world only: it looks at when requests leave.
 @test("A candidate requests all votes in parallel", part="B", points=1,
-      **OF_FIVE, config=dict(PATIENT, rpc_timeout_ms=20), needs="stands",
+      ids=[0, 1, 3, 4, 5], peers=[0, 3, 4, 5],
+      before={"1.10": {"ids": (1, 2, 3, 4, 5), "peers": (2, 3, 4, 5)}},
+      config=dict(PATIENT, rpc_timeout_ms=20), needs="stands",
       worlds=("sim",), rule="labs/2-election/README.md, Task 4d")
 async def asked_together(c):
     """None of four peers replies. Later, one peer replies with errors and
     another closes its stream, so their calls fail immediately. A candidate that
     retries must still pause first."""
-    *_, four, five = await sit(c, 2, 3, 4, 5)
+    *_, four, five = await sit(c, *c.spec.peers)
     await rounds_of_campaigns(c, [1], 3, 0)
 
     async def hang_up():
@@ -313,14 +335,16 @@ async def asked_together(c):
     for term in sorted(asked_ms)[:2]:
         times = sorted(asked_ms[term].values())
         c.check(len(times) == 4 and times[-1] - times[0] <= 20,
-                expected="nodes 2 to 5 receive their RequestVote at the same "
+                expected="all four peers receive their RequestVote at the same "
                          f"time in term {term}",
                 observed=f"{len(times)} of those nodes were asked, and the "
                          f"last node was asked {times[-1] - times[0]:.0f} ms "
                          "after the first",
                 hint="Call each peer from its own coroutine. Sequential calls "
                      "wait for crashed peers, so the term can end before the "
-                     "live peers are asked.")
+                     "live peers are asked."
+                     if set(c.spec.peers) - set(asked_ms[term]) != {0} else
+                     "Ids start at 0 and can have gaps.")
 
 
 # In the simulated world only: a real node cannot be asked what it waits for.
