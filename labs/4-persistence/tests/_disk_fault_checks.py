@@ -12,6 +12,8 @@ from .faults import FILES, ROOM, fill_up, grants, sit_after_fault
 from .seat import sit, sit_again
 from .words import DISK, FULL, SLOW_US, commands
 
+_MAX_SEGMENTS = 1000  # see segment.h
+
 
 @_test("A failed disk operation loses no acknowledged entry", rule=DISK)
 async def log_operation_fails(c: Cluster) -> None:
@@ -143,3 +145,25 @@ async def large_batch_waits_for_space(c: Cluster) -> None:
             c.check(c.alive(1), node=1, observed="it exited",
                     expected="node 1 waits for space, as on a full disk")
             await _store(two, book[:last + 1], last)
+
+
+@_test("A log that reaches its limit of files loses nothing",
+       rule="labs/4-persistence/README.md, Task 1b")
+async def limit_of_segments(c: Cluster) -> None:
+    """Each entry needs a segment, and no snapshot is taken. The node may stop
+    acknowledging entries, but it must recover those that it acknowledged."""
+    two, = await sit(c, 2)
+    book = commands("entry ", _MAX_SEGMENTS + 1, 2100)
+    last = 20
+    await _store(two, book[:last])
+    if len(await c.disk.files(1)) < last // 2:
+        return  # This store does not approach the limit.
+    hint = "Return DISK_FULL if the log already has MAX_SEGMENTS segments."
+    c.may_give_up(1)
+    with c.hint(hint):
+        while last < len(book) and \
+                await _acknowledges(c, two, last, book[last]):
+            last += 1
+        c.note(f"node 1 has acknowledged {last} entries")
+        two, = await sit_after_fault(c, 2)
+    await _check_has(c, two, last, hint)

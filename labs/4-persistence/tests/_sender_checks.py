@@ -38,6 +38,30 @@ async def transfer_ends_at_size(c: Cluster) -> None:
         await stopped([following])
 
 
+@_test("A transfer that makes progress does not pause", config=CHUNKS,
+       rule=_TASK + "14a", needs="one_snapshot_is_sent")
+async def chunks_follow_at_once(c: Cluster) -> None:
+    """The follower accepts each chunk at once. The test measures the shortest
+    time from a reply to the next chunk."""
+    three, _, following = await lead_with_snapshot(c)
+    pauses_ms = []
+    try:
+        frame = await next_chunk(c, three)
+        while not frame.msg["done"] and len(pauses_ms) < 3:
+            end = frame.msg["offset"] + len(frame.msg["data"])
+            await three.reply(frame, next_offset=end)
+            replied_ms = c.now_ms()
+            frame = await next_chunk(c, three, end)
+            pauses_ms.append(c.now_ms() - replied_ms)
+    finally:
+        await stopped([following])
+    shortest_ms = min(pauses_ms, default=0)
+    c.check(shortest_ms < CHUNKS["heartbeat_ms"] * 0.9, node=1,
+            expected="the next chunk follows a reply that makes progress",
+            observed=f"node 1 waited at least {shortest_ms:.0f} ms each time",
+            hint="Sleep only if the transfer has not advanced.")
+
+
 @_test("A leader that is deposed while it reads a chunk does not send it",
        config=CHUNKS, rule=_TASK + "14b")
 async def no_chunk_after_deposal(c: Cluster) -> None:

@@ -123,6 +123,29 @@ async def _check_start(history: History, damaged: str) -> None:
                                        f"with {damaged} is damaged")
 
 
+async def _lose_every_batch(history: History) -> None:
+    """A log of several files must not pass for a new one when only their
+    names are left. The same happens to a short log that loses one file."""
+    image = history.image
+    names = list(dict.fromkeys(
+        region.name for _, region, data in history.batches
+        if len(data) > LARGE_BYTES and history.bytes_of(region) == data))
+    if len(names) < 3:
+        return  # This store has no segments.
+    zeroed = {**image, **{name: bytes(len(image[name])) for name in names}}
+    deleted = {name: zeroed[name] for name in image if name not in names[:-1]}
+    for what, damaged in (
+            (f"{names[0]} to {names[-1]} are zeroed", zeroed),
+            (f"{names[-1]} is zeroed, and the log's earlier files are "
+             "deleted", deleted)):
+        await _replace_disk(history.c, what, damaged)
+        seats = await sit_or_refused(history.c, 2, 3)
+        if seats:
+            with history.c.hint("A later segment proves that the earlier "
+                                "ones had batches, even if it has none."):
+                await history.check(seats, "if node 1 starts anyway")
+
+
 async def _damage_long_file(c: Cluster) -> None:
     """Damages batches of very different sizes, one or several at a time."""
     sizes = [*c.rng.sample((0, 600, 5000, 70_000), 4), 0, 0]
@@ -162,9 +185,9 @@ async def _damage_long_file(c: Cluster) -> None:
 async def any_damage(c: Cluster) -> str:
     """A follower's log has entries, replaced entries, terms and votes in
     several files, and each kind of change ends a file. Each batch in turn has
-    flipped bits, zeros or random bytes, or its write is lost. A second run
-    damages small and large batches in one long file. The node must refuse to
-    start, or have everything that it acknowledged."""
+    flipped bits, zeros or random bytes, or its write is lost. Then whole files
+    are lost. A second run damages small and large batches in one long file.
+    The node must refuse to start, or have everything that it acknowledged."""
     if c.config["segment_bytes"] != SEGMENT_BYTES:
         if c.kit_at_least("1.7"):
             await _damage_long_file(c)
@@ -189,4 +212,6 @@ async def any_damage(c: Cluster) -> str:
             for damage in history._damages(region):
                 await _replace_disk(c, *damage)
                 await _check_start(history, what)
+    if c.kit_at_least("1.10"):
+        await _lose_every_batch(history)
     return f"{len(batches)} batches"

@@ -75,13 +75,14 @@ async def install_in_chunks(c):
 
 @test("Duplicate and out-of-order chunks are handled correctly",
       part="B", points=1,
-      peers=[2, 3], config=CALM, rule=INSTALL, safety=True)
+      peers=[2, 3], before={"1.10": {"ids": (1, 2), "peers": (2,)}},
+      config=CALM, rule=INSTALL, safety=True)
 async def wrong_offsets(c):
     """The leader's chunks are out of order and duplicated, and the first chunk
     to arrive is from the middle of the snapshot. The follower must report the
     offset that it needs. During a second transfer, a new leader starts over
     with the same state in different bytes."""
-    two, three = await sit(c, 2, 3)
+    two, *others = await sit(c, *c.spec.peers)
     data = state_of(book(20))
 
     async def piece(start: int, end: int, wanted: int, done: bool = False
@@ -109,7 +110,7 @@ async def wrong_offsets(c):
     await two._transfer(1, 20, 1, data, len(data), offset=150)
     await has_book(c, 1, book(20), "the snapshot's commands")
     if c.kit_at_least("1.10"):
-        await _change_leader_in_transfer(c, two, three)
+        await _change_leader_in_transfer(c, two, others[0])
 
 
 async def _change_leader_in_transfer(c: Any, old: Seat, new: Seat) -> None:
