@@ -57,7 +57,8 @@ async def chunks_follow_at_once(c: Cluster) -> None:
         await stopped([following])
     shortest_ms = min(pauses_ms, default=0)
     c.check(shortest_ms < CHUNKS["heartbeat_ms"] * 0.9, node=1,
-            expected="the next chunk follows a reply that makes progress",
+            expected="node 1 sends the next chunk as soon as node 3 has "
+                     "accepted the previous one",
             observed=f"node 1 waited at least {shortest_ms:.0f} ms each time",
             hint="Sleep only if the transfer has not advanced.")
 

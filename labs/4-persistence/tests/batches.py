@@ -141,9 +141,9 @@ async def _lose_every_batch(history: History) -> None:
         await _replace_disk(history.c, what, damaged)
         seats = await sit_or_refused(history.c, 2, 3)
         if seats:
-            with history.c.hint("A later segment proves that the earlier "
-                                "ones had batches, even if it has none."):
-                await history.check(seats, "if node 1 starts anyway")
+            with history.c.hint("Even an empty segment proves that every "
+                                "earlier segment had a batch."):
+                await history.check(seats, "if node 1 starts with this damage")
 
 
 async def _damage_long_file(c: Cluster) -> None:
