@@ -133,10 +133,12 @@ async def _lose_every_batch(history: History) -> None:
     if len(names) < 3:
         return  # This store has no segments.
     zeroed = {**image, **{name: bytes(len(image[name])) for name in names}}
-    deleted = {name: zeroed[name] for name in image if name not in names[:-1]}
+    # A segment that was prepared ahead of time would reveal the damage.
+    deleted = {name: zeroed[name] for name in image
+               if name not in names[:-1] and any(image[name])}
     for what, damaged in (
             (f"{names[0]} to {names[-1]} are zeroed", zeroed),
-            (f"{names[-1]} is zeroed, and the log's earlier files are "
+            (f"{names[-1]} is zeroed, and the log's other files are "
              "deleted", deleted)):
         await _replace_disk(history.c, what, damaged)
         seats = await sit_or_refused(history.c, 2, 3)
