@@ -186,6 +186,9 @@ class Older(Results):
     def test_kit_1_9(self):
         self.check_term("f63cac10")
 
+    def test_kit_1_10(self):
+        self.check_term("4a2b07ea")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 
