@@ -38,13 +38,12 @@ async def chains_overlap(c: Cluster) -> None:
         await all_at_once(c, 1, [("RPC.CALL", 2, "echo", "x")] * 3)
         check_answer(c, await c.cmd(node, "INTERCEPT.SEEN", f"{side}-inner"),
                      3, f"calls that reached the inner {side} interceptor")
-    if c.kit_at_least("1.10"):
-        for node, side in sides:
-            await c.cmd(node, "INTERCEPT", f"{side}-outer", "MARK")
-        check_answer(
-            c, await c.cmd(1, "RPC.CALL", 2, "echo", "x"),
-            b"client-outer(client-inner(server-outer(server-inner(x))))",
-            "reply after passing through all four interceptors in order")
+    for node, side in sides:
+        await c.cmd(node, "INTERCEPT", f"{side}-outer", "MARK")
+    check_answer(
+        c, await c.cmd(1, "RPC.CALL", 2, "echo", "x"),
+        b"client-outer(client-inner(server-outer(server-inner(x))))",
+        "reply after passing through all four interceptors in order")
 
 
 @step_check("8b", "B", "An expired request has the outcome RPC_TIMEOUT")

@@ -243,8 +243,7 @@ async def errors(c):
             observed=short(outcomes))
     check_answer(c, await c.cmd(1, "RPC.CALL", 2, "echo", "ok"), b"ok",
                  "reply to a call after the errors")
-    if c.kit_at_least("1.6"):
-        await check_error_limit(c)
+    await check_error_limit(c)
 
 
 async def check_error_limit(c: Any) -> None:
@@ -293,8 +292,6 @@ async def large_bodies(c):
     c.check(len(asked) == 2, expected="2 requests are sent; the request with "
                                       "the oversized body is not sent",
             observed=f"{len(asked)}")
-    if not c.kit_at_least("1.1"):  # kit 1.0 did not specify oversized replies
-        return
     await c.cmd(2, "SERVICE.PAD", 1)
     [reply] = await all_at_once(c, 1, [("RPC.CALL", 2, "echo", body)])
     check_answer(c, reply, "RPC_FAILED",

@@ -152,8 +152,6 @@ async def break_stream(c: Cluster, seat: Seat, ending: str) -> None:
         await seat.asked_on.closed(10)
     seat.asked_on = await seat.peer.accept(1, 10)
     await ping.answer()
-    if not c.kit_at_least("1.3"):  # older kits did not specify pending PINGs
-        return
     await c.sleep(SHORT_MS + SLACK_MS)
     c.check(not seat.asked_on.is_closed, rule=f"{LINK}, call_on_link_end",
             expected="the new stream stays open, because the PING was sent on "
@@ -379,17 +377,14 @@ async def every_ending(c):
              if kind not in retrying or ending != "that is refused"]
     for kind, ending in c.rng.sample(cases, len(cases)):
         await end_call(c, seat, kind, ending, kind == retried[ending])
-    if c.kit_at_least("1.5"):
-        for kind, state in itertools.product(KINDS, BEGINNINGS):
-            await start_too_late(c, kind, state)
-        check_answer(c, await c.cmd(1, "RPC.PING", 9, SHORT_MS),
-                     "RPC_UNREACHABLE",
-                     "outcome of a PING to node 9, to which no stream is up")
-    if c.kit_at_least("1.9"):
-        for kind in KINDS:
-            await _check_prompt_ends(c, seat, kind)
-    if c.kit_at_least("1.10"):
-        await _close_before_callers_run(c, seat)
+    for kind, state in itertools.product(KINDS, BEGINNINGS):
+        await start_too_late(c, kind, state)
+    check_answer(c, await c.cmd(1, "RPC.PING", 9, SHORT_MS),
+                 "RPC_UNREACHABLE",
+                 "outcome of a PING to node 9, to which no stream is up")
+    for kind in KINDS:
+        await _check_prompt_ends(c, seat, kind)
+    await _close_before_callers_run(c, seat)
     [reply] = await all_at_once(c, 1, [(
         "RPC.CALL", 2, "echo", bytes(MAX_BODY + 1), "ATTEMPT", SHORT_MS,
         "TIMEOUT", SHORT_MS)])
@@ -507,8 +502,7 @@ async def keepalive_pace(c):
     tasks = [asyncio.ensure_future(answer_pings(c, seat, delay, seat is three))
              for seat, delay in delays_ms.items()]
     tasks.append(asyncio.ensure_future(zero.asked_on.closed(60)))
-    if c.kit_at_least("1.8"):
-        tasks.append(asyncio.ensure_future(_keep_calling(c, zero.id)))
+    tasks.append(asyncio.ensure_future(_keep_calling(c, zero.id)))
     try:
         for seat, periods in (zero, 2), (three, 1):
             await c.sleep(periods * PERIOD_MS + SLACK_MS)

@@ -247,11 +247,10 @@ async def late_reply(c):
 
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "third")
     third = await seat.asked()
-    if c.kit_at_least("1.6"):
-        c.note("node 2 sends replies that are too short to hold an outcome")
-        for size in range(4):
-            await seat.asked_on.send("REPLY", Service.ECHO, third.call_id,
-                                     bytes(size))
+    c.note("node 2 sends replies that are too short to hold an outcome")
+    for size in range(4):
+        await seat.asked_on.send("REPLY", Service.ECHO, third.call_id,
+                                 bytes(size))
     await seat.answer(third, body=b"the answer to third")
     check_answer(c, await order.answer(), b"the answer to third",
                  "reply to the third call",

@@ -41,7 +41,7 @@ async def _amid_calls(c: Cluster, seat: Seat, limit_ms: int,
                     await begin(c, 1, "RPC.CALL", seat.id, "echo", "other",
                                 "TIMEOUT", _OTHER_CALLS_MS // 2)
 
-    if not c.kit_at_least("1.8") or limit_ms < 2 * _OTHER_CALLS_MS:
+    if limit_ms < 2 * _OTHER_CALLS_MS:
         await wait
         return
     c.note(f"meanwhile, a new call starts every {_OTHER_CALLS_MS} ms")
@@ -155,9 +155,8 @@ async def at_limits(c: Cluster) -> None:
     one member and MAX_NODES members, and a quorum needs all of them or one
     more."""
     seats = await around(c, 1, *PEERS)
-    checks = [check_timeouts, check_budget, check_keep_time]
     # The table compares times itself, so the clock wraps during its check.
-    for check in checks[::-1] if c.kit_at_least("1.8") else checks:
+    for check in check_keep_time, check_budget, check_timeouts:
         await check(c, seats[0])
     await check_group_sizes(c, *seats)
     await _check_drain_time(c, seats[0])

@@ -186,8 +186,7 @@ async def table_full(c):
     A second table holds 1,100 clients, with tiny and with very large replies."""
     [seat] = await around(c, 1, 2)
     if c.config["once_max"] > 8:
-        if c.kit_at_least("1.7"):
-            await _check_capacity(c, seat)
+        await _check_capacity(c, seat)
         return
     for client in range(1, 9):
         await seat.call(Service.ADD, client=client, sequence=1, amount=1)

@@ -195,8 +195,6 @@ async def later_calls(c: Any, seat: Seat, first: Set[Tuple[int, int]]) -> None:
     c.check(operation(c, attempts[2])[1] == 0,
             expected="a call without a session has sequence 0",
             observed=f"sequence {operation(c, attempts[2])[1]}")
-    if not c.kit_at_least("1.3"):  # older kits did not specify the error text
-        return
     order = await begin(c, 1, *call)
     await seat.answer(await seat.asked(), outcome=REFUSED, text="try again")
     reply = await seat.answers(order, fail)
@@ -262,9 +260,6 @@ async def backoff(c):
     c.check(took_ms >= 1700, observed=f"{took_ms:.0f} ms",
             expected="30 pauses take at least 1700 ms in total on node 1's "
                      "clock")
-
-    if not c.kit_at_least("1.2"):  # older headers did not specify this case
-        return
 
     async def refuse_and_cancel(number: int, request: Frame) -> None:
         await seat.answer(request, outcome=REFUSED, text="busy")
@@ -364,12 +359,11 @@ async def pauses_differ(c):
                                                      "attempts in 20 s to "
                                                      "call node 3, which is "
                                                      "not running")
-    if c.kit_at_least("1.6"):
-        c.check(seen >= 40, observed=f"it made {seen} attempts",
-                expected="node 1 tries to call node 3 for 20 s, at least once "
-                         "per RETRY_CAP_MS",
-                hint="Only the deadline limits the number of attempts.")
-        await check_every_bound(c, seat)
+    c.check(seen >= 40, observed=f"it made {seen} attempts",
+            expected="node 1 tries to call node 3 for 20 s, at least once "
+                     "per RETRY_CAP_MS",
+            hint="Only the deadline limits the number of attempts.")
+    await check_every_bound(c, seat)
 
 
 @peer_test("Retries stop at the overall deadline", part="B", points=2,

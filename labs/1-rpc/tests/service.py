@@ -12,7 +12,7 @@ from .words import (CALM, FAILED, LONG_MS, REFUSED, SERVICE, Seat,
                     cluster_test, expecting, linked, peer_test, served,
                     short, until_served)
 
-# Never refused. Kit 1.0 said so of these and of health, and of no others.
+# A node never refuses these methods.
 VITAL = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT)
 
 
@@ -83,7 +83,7 @@ async def cancelled_makes_room(c):
                            "all four handlers are stopped")
         check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
                      "number of requests being served")
-    await seat.ask(Service.ECHO, budget_ms=1 if c.kit_at_least("1.8") else 0)
+    await seat.ask(Service.ECHO, budget_ms=1)
     await seat.ask(Service.SLEEP, delay_ms=LONG_MS, budget_ms=50)
     for method in Service.FAIL, 999:
         await seat.call(method)
@@ -141,7 +141,7 @@ async def overload(c):
     with c.aside():
         check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
                      "number of requests being served")
-    if c.kit_at_least("1.8") and c.proxy.name == "sim":
+    if c.proxy.name == "sim":
         await _check_abandoned(c, seat)
 
 

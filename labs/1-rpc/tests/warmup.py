@@ -49,8 +49,8 @@ def starts(count: int) -> Set[str]:
 
 
 def strict(c: Any) -> List[str]:
-    """The option for checks that need an exact clock and kit 1.6's text."""
-    return ["STRICT"] if c.proxy.name == "sim" and c.kit_at_least("1.6") else []
+    """The option for checks that need an exact clock."""
+    return ["STRICT"] if c.proxy.name == "sim" else []
 
 
 async def _cancel_in_pause(c: Cluster, function: str, command: Sequence[Any],

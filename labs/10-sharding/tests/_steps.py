@@ -218,8 +218,7 @@ async def map_is_finished(c: Cluster) -> None:
     await c.link("*", 4, delay_ms=50)
     number = 1
     for shards, is_new in (((3, 15), True), ((3, 15), False), ((3, 9), True)):
-        if c.kit_at_least("1.10"):
-            await says(c, 1, b"OK", "SET", key_in(0), "x")
+        await says(c, 1, b"OK", "SET", key_in(0), "x")
         await move(c, 4, 2, *shards)
         await all_is_done(c)
         all_have_left(c)

@@ -138,7 +138,7 @@ async def two_plans(c):
         await says(c, 1, b"OK", "SET", key, key)
     await c.link("*", "*", delay_ms=c.rng.randint(0, 5),
                  jitter_ms=c.rng.randint(0, 10), reorder="0.3,100")
-    for node in (1, 2, 3) if c.kit_at_least("1.5") else ():
+    for node in (1, 2, 3):
         await c.disk.set(node, sync_us=c.rng.choice((0, 0, 5_000, 20_000)))
     found = await asyncio.gather(*map(wants, (3, 4, 5, 6, 7)))
     await says(c, 1, b"OK", "SHARD", "FINISH", rule=MOVES)
@@ -149,7 +149,7 @@ async def two_plans(c):
             await (says(c, node, key.encode(), "GET", key, rule=MOVES)
                    if node == group else refuses(c, node, "GET", key, rule=MOVES))
     await c.link("*", "*", delay_ms=0, jitter_ms=0, reorder="0,0")
-    for node in (1, 2, 3) if c.kit_at_least("1.5") else ():
+    for node in (1, 2, 3):
         await c.disk.set(node, sync_us=0)
     await c.link(1, 4, delay_ms=100)
     asked = await leads_nowhere(c, 4, 2, 10)

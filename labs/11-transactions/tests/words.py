@@ -29,13 +29,13 @@ async def prepare(c: Any, shard: int, counter: int, *commands: Sequence[Any],
                   home: Optional[int] = None, node: int = 1, writer: int = WRITER,
                   lane: Optional[int] = None) -> Any:
     """A Prepare of some commands: their replies, or an error. The lane is left
-    out if the nodes do not support lanes, as with the labs of older kits."""
+    out if the nodes do not support lanes."""
     GIVEN.add((counter, writer))
     words: List[Any] = []
     for command in commands:
         words += [";", *command] if words else command
     head = "TXN", "PREPARE", shard, counter, writer, shard if home is None else home
-    if lane is not None and c.kit_at_least("1.4"):
+    if lane is not None:
         for pause_ms in (100, 500, 1500):   # the nodes may have just started
             reply = await ask(c, node, *head, "LANE", lane, *words)
             if word_of(reply) != "TRYAGAIN":

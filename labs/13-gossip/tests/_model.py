@@ -62,7 +62,7 @@ async def slow_chain(c: Cluster, chain: Sequence[int]) -> None:
     divides its round trip between its two directions in another way."""
     links = list(zip(chain, chain[1:]))
     await keep_links(c, links)
-    if not is_simulated(c) or not c.kit_at_least("1.8"):
+    if not is_simulated(c):
         return
     with c.story.quiet():
         for place, (one, other) in enumerate(links):

@@ -63,8 +63,6 @@ async def budgets_under_faults(c):
     lose one message in twenty."""
     model = await warm_up(c, _OLD_ELEMENTS_PER_NODE)
     await inject_faults(c, model)
-    budgets = FAULTY_BUDGETS if c.kit_at_least("1.8") else {
-        **FAULTY_BUDGETS, DELAY: 3000}
     return judge(c, await measure(c, model),
                  {MESSAGES: 6.61, BYTES: 2692, SHARE: 7.47, DELAY: 1463},
-                 budgets)
+                 FAULTY_BUDGETS)

@@ -11,7 +11,7 @@ from .causes import test
 from .voter import _or_refusal
 from .words import (ALL, BRISK, CALM, CANDIDATES, DURABLE, FOLLOWERS,
                     LEADER_OF, OF_FIVE, PATIENT, RESTLESS, SAFETY, SOON_S,
-                    Seat, VOTE_2, campaigns, check_vote, heartbeats,
+                    Seat, campaigns, heartbeats,
                     requests, rounds_of_campaigns, sit, term_of)
 
 
@@ -155,7 +155,7 @@ async def late_vote_not_counted(c):
     held = await two.asked_for_vote()
     for _ in range(8):
         held = await _grant_when_over(c, two, held)
-    if c.proxy.name == "sim" and c.kit_at_least("1.9"):
+    if c.proxy.name == "sim":
         # A sync takes 135 to 270 ms, so not every attempt leaves a call open.
         for _ in range(12):
             await c.disk.set(1, sync_us=135_000)
@@ -165,7 +165,7 @@ async def late_vote_not_counted(c):
             while term_of(held) <= delayed_term:
                 held = await _grant_when_over(c, two, held)
     await _elect(c, [two], spare=three)
-    if c.proxy.name == "sim" and c.kit_at_least("1.10"):
+    if c.proxy.name == "sim":
         await _check_victory_expires(c, three, term_of(held) + 1000)
 
 
@@ -222,9 +222,6 @@ async def yields_to_leader(c):
     """Node 3 has won the term in which node 1 is a candidate. After node 3's
     heartbeat, node 1 must be its follower."""
     two, three = await sit(c, 2, 3)
-    if not c.kit_at_least("1.10"):
-        await _grant_after_heartbeat(c, two, three)
-        return
     for _ in range(20):  # On a busy machine, the next timeout can come first.
         term = term_of(await heard_in_its_own_term(c, two, three))
         status = await c.status(1)
@@ -237,24 +234,6 @@ async def yields_to_leader(c):
             expected=f"node 1 follows node 3, the leader of term {term}",
             observed=f"its {field} is {status[field]}",
             hint="election_heard_leader must turn a candidate into a follower.")
-
-
-async def _grant_after_heartbeat(c: Cluster, two: Seat, three: Seat) -> None:
-    """Reproduces earlier kits' grades. No real cluster sends this vote, because
-    node 3 needed it to win."""
-    for _ in range(2):
-        request = await heard_in_its_own_term(c, two, three)
-        await two.grant(request)
-        later = request
-        while term_of(later) == term_of(request):
-            later = await two.asked()
-            c.check(later.method == Method.REQUEST_VOTE,
-                    expected=f"no second leader in term {term_of(request)}",
-                    observed="node 1 sent AppendEntries in term "
-                             f"{term_of(later)}",
-                    hint="election_heard_leader must turn a candidate into a "
-                         "follower. After counting the votes, check that the "
-                         "node is still a candidate before it becomes leader.")
 
 
 @test("A follower knows the leader of its current term", part="B", points=1,
@@ -287,7 +266,6 @@ async def knows_its_leader(c):
 # In the simulated world only: it looks at when requests leave.
 @test("A candidate requests all votes in parallel", part="B", points=1,
       ids=[0, 1, 3, 4, 5], peers=[0, 3, 4, 5],
-      before={"1.10": {"ids": (1, 2, 3, 4, 5), "peers": (2, 3, 4, 5)}},
       config=dict(PATIENT, rpc_timeout_ms=20), needs="stands",
       worlds=("sim",), rule="labs/2-election/README.md, Task 4d")
 async def asked_together(c):
@@ -361,8 +339,7 @@ async def nothing_left_behind(c):
                         + c.config["election_max_ms"]) / 2)
     await rounds_of_campaigns(c, [1], 60, 0)
     late = len(c.waits(1))
-    # Older assignments did not state this requirement.
-    c.check(late <= early + 20 or not c.kit_at_least("1.3"),
+    c.check(late <= early + 20,
             expected=f"about {early} coroutines, the same number as after 10 "
                      "elections",
             observed=f"{late} coroutines after 60 elections", node=1,

@@ -126,7 +126,6 @@ async def even_halves(c):
 
 @test("Seven nodes elect a new leader after each partition", part="C", points=1,
       ids=[0, 2, 3, 5, 8, 11, 15], config=BRISK, needs="first_leader",
-      before={"1.8": {"ids": (0, 2, 3, 5, 8, 11, 13)}},
       rule=PROGRESS)
 async def seven_nodes(c):
     """Five times, the leader and two other nodes are partitioned from the rest,

@@ -13,9 +13,7 @@ HINT = ("store_entry returns nothing for a compacted entry. Use "
 @test("Elections use the last index and term of a compacted log", part="B",
       points=1, peers=[2, 3], config=PATIENT, logs={1: LOG}, worlds=("sim",),
       needs=("logs_behind_refused", "stands"),
-      rule=LOG_CHECK,
-      before={"1.9": {"needs": ("logs_behind_refused", "logs_as_good_granted",
-                                "stands")}})
+      rule=LOG_CHECK)
 async def compacted_log(c):
     """The test moves the base of the log to its last entry, as a snapshot does
     in lab 4. The node then answers candidates, and starts an election."""

@@ -38,7 +38,7 @@ async def adopts_term(c):
                      "and become a follower. Change nothing for an equal or "
                      "lower term.")
     # A node in another language does not have this command.
-    if c.proxy.name == "sim" and c.kit_at_least("1.6"):
+    if c.proxy.name == "sim":
         vote = await c.cmd(1, "VOTEDFOR")
         with c.aside():
             c.check(vote == -1,
@@ -108,23 +108,6 @@ async def two_ask_at_once(c):
         c.check(any(answer["granted"] for answer in answers),
                 expected="one of the two candidates gets the vote",
                 observed="both requests were refused")
-    # The later term only makes the candidate step down, which harms nobody.
-    if c.kit_at_least("1.6") and not c.kit_at_least("1.7"):
-        await _check_term_of_vote(c, two, three)
-
-
-async def _check_term_of_vote(c: Any, two: Seat, three: Seat) -> None:
-    call = await two.send(Method.REQUEST_VOTE, budget_ms=60_000, term=6,
-                          candidate=2)
-    await c.sleep(100)
-    await three.ask_vote(7)
-    answer = await two.answer_to(call)
-    c.check(not answer["granted"] or answer["term"] == 6,
-            expected="a vote for node 2's request of term 6 carries term 6",
-            observed=f"the vote was granted with term {answer['term']}",
-            rule="labs/2-election/README.md, Task 2",
-            hint="Set the reply's term before await_store_sync. Another "
-                 "request can raise the node's term while you wait.")
 
 
 @test("A vote for node 0 counts as a vote", part="A", points=2,
@@ -226,7 +209,7 @@ async def logs_as_good_granted(c):
         (1, 3, "shorter, but a later last term"),
         (9, 9, "longer, and a later last term"),
         *((2 ** bits, 2, "same last term, and much longer")
-          for bits in (31, 32, 62) if c.kit_at_least("1.6")),
+          for bits in (31, 32, 62)),
     ], True, "\"At least as up-to-date\" includes an equal log. A later last "
              "term wins regardless of length.")
 
@@ -274,7 +257,7 @@ async def vote_survives_crash(c):
         await _ask(c, three, False, 6, "node 1 already voted for node 2",
                    hint="Never undo a vote, even if a request that was waiting "
                         "for its sync times out.")
-    if c.kit_at_least("1.10") and c.proxy.name == "sim":
+    if c.proxy.name == "sim":
         c.note("node 2 has won term 7, and its heartbeat overtakes its RequestVote")
         await two.append(7)
         await _or_refusal(c, two.ask_vote(7), 7)
@@ -330,7 +313,7 @@ async def term_survives_crash(c):
                "the candidate's log is outdated", LOG_CHECK)
     await c.restart(1)
     two, three = await sit(c, 2, 3)
-    if c.proxy.name == "sim" and c.kit_at_least("1.5"):
+    if c.proxy.name == "sim":
         # An early election shows here. Later it would look like a missing sync.
         await c.sleep(2000)
     check_vote(c, await three.ask_vote(8, 2, 1), False, 9,

@@ -30,8 +30,8 @@ async def _supply_no_op(c: Cluster, seats: Sequence[Follower], term: int
     """Proposes a command if the new leader appends no entry by itself. Only
     the simulator can tell a missing entry from a late one."""
     answering = [seat for seat in seats if not (seat.holding or seat.failing)]
-    if c.proxy.name != "sim" or not c.kit_at_least("1.9") or not answering \
-            or not c.spec.graded or c.spec.name in _WITHOUT_STAND_IN:
+    if c.proxy.name != "sim" or not answering or not c.spec.graded \
+            or c.spec.name in _WITHOUT_STAND_IN:
         return
 
     async def begins() -> bool:

@@ -357,7 +357,7 @@ async def probes_at_once(c: Cluster) -> None:
     """The followers' logs are empty, and heartbeats are a second apart. Node 3
     fails its first calls."""
     two, three = await follow(c, 2, 3)
-    three.failing = c.kit_at_least("1.10")
+    three.failing = True
     term = await until_led(c, two, three)
     await _until_no_op(c, two, term, "After a rejection, has_work must return "
                        "true without waiting for the heartbeat.", limit_s=0.5)

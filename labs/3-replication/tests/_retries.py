@@ -47,8 +47,7 @@ async def _or_retry(c: Cluster, retry: _Retry) -> AsyncIterator[None]:
     try:
         yield
     except Failure as failure:
-        if failure.status != FAILED or not c.kit_at_least("1.9") \
-                or not await _retry_succeeds(c, retry):
+        if failure.status != FAILED or not await _retry_succeeds(c, retry):
             raise
         c.note("the test tries again, and succeeds")
         with c.aside():

@@ -97,10 +97,8 @@ async def common_entries_kept(c: Cluster) -> None:
     term = await until_led(c, two, three, *others)
     cases = [(two, 20,
               "If the leader has entries of conflict_term too, the logs "
-              "match up to the last of them.")]
-    if c.kit_at_least("1.10"):
-        cases.append((three, 10,
-                      "If conflict_term is 0, continue at conflict_index."))
+              "match up to the last of them."),
+             (three, 10, "If conflict_term is 0, continue at conflict_index.")]
     for seat, common, hint in cases:
         await _until_no_op(c, seat, term, hint)
         first, _ = min(sent_entries(seat))

@@ -20,8 +20,6 @@ from .words import (KEEN, LEADERS, READS, SLOW, SOON_S,
 
 IMPATIENT = dict(SLOW, rpc_timeout_ms=200)
 SLOW_DISK = dict(SLOW, store_sync_ms=200)
-# The first kit whose assignment limits requests to a follower that is stuck.
-BUDGETS_SINCE = "1.3"
 OF_FOUR = ("A majority of four is three, both for committing entries and for "
            "await_leadership.")
 
@@ -309,7 +307,7 @@ async def full_follower_budget(c):
     await c.sleep(10 * c.config["heartbeat_ms"])
     count = len(three.appends) - start
     # One may ask where the log ends, and the next bring what is missing there.
-    c.check(count <= 46 or not c.kit_at_least(BUDGETS_SINCE),
+    c.check(count <= 46,
             expected="at most 46 AppendEntries (about four per "
                      "heartbeat interval)",
             observed=f"{count} AppendEntries were sent to node 3",
@@ -333,7 +331,7 @@ async def lost_log_budget(c):
     start = len(three.appends)
     await c.sleep(10 * c.config["heartbeat_ms"])
     count = len(three.appends) - start
-    c.check(count <= 26 or not c.kit_at_least(BUDGETS_SINCE),
+    c.check(count <= 26,
             expected="at most 26 AppendEntries (about two per "
                      "heartbeat interval)",
             observed=f"{count} AppendEntries were sent to node 3",

@@ -22,7 +22,6 @@ async def agreement(c):
 
 @test("Each large entry is sent to each follower once",
       part="C", points=1, ids=range(16),
-      before={"1.8": {"ids": (1, 2, 3, 4, 5)}},
       config=BRISK, needs="agreement", worlds=("sim",),
       rule="Raft paper, section 5.3 (nextIndex)")
 async def large_entries(c):
@@ -219,7 +218,6 @@ _LONG_OF_FIVE = {**LONG, 4: LONG[3], 5: LONG[3]}
 
 @test("Three logs that diverge by fifty entries converge", part="C", points=2,
       nodes=5, config=BRISK, logs=_LONG_OF_FIVE, needs="agreement",
-      before={"1.9": {"ids": (1, 2, 3), "logs": LONG}},
       rule="Log Matching (Raft paper, Figure 3 and section 5.3)")
 async def diverged_logs(c):
     """After two common entries, nodes 1 and 2 and the other three nodes have

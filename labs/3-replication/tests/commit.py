@@ -100,7 +100,6 @@ async def old_entry_on_three(c: Any
 @test("No later leader can overwrite a committed entry (Figure 8)",
       part="B", points=2, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5],
       config=dict(KEEN, append_max_bytes=1),  # Entry 2 travels without the no-op.
-      before={"1.9": {"config": KEEN}},
       needs="commits", rule=OLD_TERMS, about="apply-committed", safety=True)
 async def figure_8(c):
     """(a) Node 1 is leader, and entry 2 reaches node 2. (b) Node 5 becomes
@@ -118,23 +117,21 @@ async def figure_8(c):
         c, seats, 2, third,
         "it is on three of five nodes, but node 5 can still be elected without "
         "it and overwrite it", OLD_TERMS, OLD_HINT)
-    if c.kit_at_least("1.10"):
-        # A leader that keeps resending its no-op has had no reply from node 2.
-        four.stop_at(2)
-        await stored(c, four, b"x")
-        await next_appends(c, four)
-        check_not_committed(
-            c, seats, 2, third,
-            "it is on four of five nodes, but node 5 can still be elected "
-            "without it and overwrite it", OLD_TERMS, OLD_HINT)
+    # A leader that keeps resending its no-op has had no reply from node 2.
+    four.stop_at(2)
+    await stored(c, four, b"x")
+    await next_appends(c, four)
+    check_not_committed(
+        c, seats, 2, third,
+        "it is on four of five nodes, but node 5 can still be elected "
+        "without it and overwrite it", OLD_TERMS, OLD_HINT)
     for seat in (two, three, four):
         seat.votes = False
     term = await take_over(c, five, 1, first, [(second, b"y")], 2)
     c.note("(d) node 5 is elected again, overwrites entry 2 and commits it")
     await _until_follower_applies(five, term, 2, second)
     check_applied_are(c, 1, [(first, b""), (second, b"y")], rule=OLD_TERMS)
-    if c.kit_at_least("1.9") and any(len(request["entries"]) > 1
-                                     for request in three.sent_since(0, third)):
+    if any(len(request["entries"]) > 1 for request in three.sent_since(0, third)):
         await _repeat_with_many_entries(c, seats, second)
 
 
@@ -144,8 +141,8 @@ async def _repeat_with_many_entries(c: Cluster, seats: Sequence[Follower],
     no-op. It may still limit the number of entries in a request."""
     two, three, _, five = seats
     term = await take_over(c, five, 2, old_term, [(old_term, b"old")] * 1000)
-    if c.kit_at_least("1.10"):  # Together, they exceed MAX_APPEND_ENTRIES.
-        term = await take_over(c, five, 1002, old_term, [(old_term, b"old")] * 30)
+    # Together, they exceed MAX_APPEND_ENTRIES.
+    term = await take_over(c, five, 1002, old_term, [(old_term, b"old")] * 30)
     await c.until(lambda: two.vote_requests[-1].msg["term"] > term,
                   what="node 1 starts another election")
     for seat in two, three:
@@ -234,7 +231,7 @@ async def own_disk_counts(c):
     two, three = await follow(c, 2, 3)
     three.holding = True
     await until_led(c, two, three)
-    if c.kit_at_least("1.8") and c.proxy.name == "sim":
+    if c.proxy.name == "sim":
         with c.aside():
             await check_ends_under_load(
                 c, lambda: c.log.propose(1, b"first"),

@@ -23,7 +23,7 @@ async def heard_by_its_term(c):
 
     async def campaigns(seat: Any, term: int, index: int) -> int:
         """While a seat sends heartbeats."""
-        prev_term = 0 if index == 0 and c.kit_at_least("1.8") else term
+        prev_term = 0 if index == 0 else term
         await seat.append(term, index, prev_term)
         before = len(c.frames)
         for _ in range(10 * c.config["election_max_ms"]

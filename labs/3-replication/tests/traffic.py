@@ -140,23 +140,16 @@ async def late_rejection(c):
                       what=f"node 1 sends '{name.decode()}' to node 2")
     early = next(one for one in two.held if one.msg["entries"])
     late, two.held = two.held[-1], []
-    if c.kit_at_least("1.10"):
-        rejected, conflict_index = late, len(two.log) + 1
-        await two.answer(early)
-        two.log.append((term, b"b"))
-        two.holding = False
-        asked.append(propose_all(c, [b"third"]))
-        await stored(c, two, b"third")
-    else:
-        rejected, conflict_index = early, 1
-        two.log += [(term, b"a"), (term, b"b")]
-        await two.asked_on.reply(late, term=term, success=True,
-                                 match_index=len(two.log))
-    await two.asked_on.reply(rejected, term=term, success=False,
+    conflict_index = len(two.log) + 1
+    await two.answer(early)
+    two.log.append((term, b"b"))
+    two.holding = False
+    asked.append(propose_all(c, [b"third"]))
+    await stored(c, two, b"third")
+    await two.asked_on.reply(late, term=term, success=False,
                              conflict_index=conflict_index, conflict_term=0)
     c.note(f"node 2 acknowledges all entries up to {len(two.log)}; then an "
            f"older rejection with conflict_index {conflict_index} arrives")
-    two.holding = False
     start, last = len(two.appends), len(two.log)
     await propose_all(c, [b"c"])
     await quiet(c, two, three)
@@ -203,14 +196,13 @@ async def batches(c):
     c.check(most <= 1024, rule="docs/protocol.md, Raft's messages",
             expected="at most 1024 entries per AppendEntries",
             observed=f"one request has {most} entries")
-    if c.kit_at_least("1.7"):
-        two.holding = three.holding = True
-        large = []
-        for number in range(6):
-            large.append(propose_all(c, [b"%d" % number + bytes(20_000)]))
-            await c.sleep(50)
-        await _check_window_and_release(c, two, three)
-        await asyncio.gather(*large)
+    two.holding = three.holding = True
+    large = []
+    for number in range(6):
+        large.append(propose_all(c, [b"%d" % number + bytes(20_000)]))
+        await c.sleep(50)
+    await _check_window_and_release(c, two, three)
+    await asyncio.gather(*large)
     c.log.check_applied()
 
 
@@ -236,15 +228,13 @@ async def requests_are_bounded(c):
     term, without waiting for heartbeats. Then a peer misses hundreds of tiny
     commands, and catches up."""
     two, three = await follow(c, 2, 3)
-    count = 24 if c.kit_at_least("1.10") else 8
+    count = 24
     await two.give(1, entries=[(1, b"old %d " % one + bytes(1500))
                                for one in range(count)])
     await until_led(c, two, three)
-    repairs = 0
-    if c.kit_at_least("1.10"):
-        with c.aside():
-            await _check_catch_up(c, three, count)
-        repairs = len(two.appends + three.appends)
+    with c.aside():
+        await _check_catch_up(c, three, count)
+    repairs = len(two.appends + three.appends)
     names = [b"command %d " % one + bytes(1500) for one in range(20)]
     names.insert(10, b"large " + bytes(9000))
     asked = propose_all(c, names)
@@ -266,13 +256,10 @@ async def requests_are_bounded(c):
     c.check(all(one.ok for one in made), expected="all commands are committed",
             observed=f"{sum((not one.ok for one in made))} commands are not "
                      "committed")
-    head_bytes = 0
-    if c.kit_at_least("1.7"):
-        head_bytes = _ENTRY_HEAD_BYTES
-        await _catch_up_on_tiny_commands(c, two, three)
+    await _catch_up_on_tiny_commands(c, two, three)
     for seat in (two, three):
         for msg in seat.sent_since():
-            sizes = [head_bytes + len(data) for _, data in msg["entries"]]
+            sizes = [_ENTRY_HEAD_BYTES + len(data) for _, data in msg["entries"]]
             c.check(sum(sizes) <= 4096 or len(sizes) == 1,
                     expected="a request carries at most 4096 bytes of entries, "
                              "or a single entry",
@@ -413,10 +400,9 @@ async def rounds_are_shared(c):
                 observed=f"{len(seat.appends) - start} AppendEntries were "
                          "sent",
                 hint="Keep a separate heartbeat deadline for each peer.")
-    if c.kit_at_least("1.8"):
-        await c.link(1, "*", delay_ms=100)
-        await check_ends_under_load(
-            c, lambda: c.log.confirm(1), lambda _: c.log.confirm(1), 30,
-            what="a CONFIRM returns", load="another CONFIRM arrives",
-            hint="A caller needs replies to requests that were sent after its "
-                 "own call. Later callers must not prolong its wait.")
+    await c.link(1, "*", delay_ms=100)
+    await check_ends_under_load(
+        c, lambda: c.log.confirm(1), lambda _: c.log.confirm(1), 30,
+        what="a CONFIRM returns", load="another CONFIRM arrives",
+        hint="A caller needs replies to requests that were sent after its "
+             "own call. Later callers must not prolong its wait.")

@@ -113,7 +113,7 @@ async def votes_with_space(c: Cluster) -> None:
                      "space",
             observed="it did not grant the vote",
             hint="A failure of await_wal_files_room must not stop the store.")
-    if c.alive(1) and c.kit_at_least("1.10"):
+    if c.alive(1):
         await c.disk.set(1, sync_us=SLOW_US)
         votes = await asyncio.gather(grants(c, two, term + 1),
                                      grants(c, two, term + 1))

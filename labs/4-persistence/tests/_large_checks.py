@@ -27,8 +27,7 @@ async def unreadable_snapshot(c: Cluster) -> None:
     book = commands("entry ", 3)
     await _apply(c, two, book)
     await take_snapshot(c)
-    counts = (1, 100_000) if c.kit_at_least("1.10") else (1,)
-    for count, operation in itertools.product(counts, range(1, 21)):
+    for count, operation in itertools.product((1, 100_000), range(1, 21)):
         await c.power_cut(1)
         await c.disk.set(1, error_at=(operation, count),
                          op_us=1000 if count > 1 else 0)

@@ -308,13 +308,12 @@ async def starts_without_old_files(c: Cluster) -> None:
                     expected="node 1 remembers its vote for node 2 in term 2")
             await matches(c, two, 2, len(book), 2, True, "it was acknowledged",
                           KEPT)
-        if c.kit_at_least("1.10"):
-            with c.hint("The newest segment must be the last one in "
-                        "end->segments."):
-                await two.give(2, len(book), 2, [(2, b"one more")])
-                two, _ = await sit_again(c, 2, 3)
-                await matches(c, two, 2, len(book) + 1, 2, True,
-                              "it was acknowledged", KEPT)
+        with c.hint("The newest segment must be the last one in "
+                    "end->segments."):
+            await two.give(2, len(book), 2, [(2, b"one more")])
+            two, _ = await sit_again(c, 2, 3)
+            await matches(c, two, 2, len(book) + 1, 2, True,
+                          "it was acknowledged", KEPT)
 
 
 @_follower_test("A segment stays until the next one has a durable batch",

@@ -95,9 +95,8 @@ async def chunks_reset_the_timer(c: Cluster) -> None:
     await c.disk.set(1, sync_us=700_000)
     await repeat_chunk(lead, lead.transfer(40, _STATE, 2),
                        "a new term is synced")
-    if c.kit_at_least("1.10"):
-        for term in range(52, 58):
-            await _repeat_after_timeouts(c, lead.two, term)
+    for term in range(52, 58):
+        await _repeat_after_timeouts(c, lead.two, term)
 
 
 async def _expect(c: Cluster, seat: Seat, term: int, last: int, start: int,
@@ -164,12 +163,11 @@ async def chunk_waits_too_long(c: Cluster) -> None:
     await three.append(6)
     since = len(c.frames)
     await asyncio.gather(taking, two.outcome_of(call))
-    if c.kit_at_least("1.10"):
-        c.check(all(fields(frame).get("term") != 5
-                    for frame in c.frames[since:]), node=1,
-                expected="the reply to the chunk has the current term, 6",
-                observed="it has term 5, after another reply with term 6",
-                hint="Read the reply's term after the wait for the lock.")
+    c.check(all(fields(frame).get("term") != 5
+                for frame in c.frames[since:]), node=1,
+            expected="the reply to the chunk has the current term, 6",
+            observed="it has term 5, after another reply with term 6",
+            hint="Read the reply's term after the wait for the lock.")
     with c.hint("Compare the terms again after you get the lock."):
         await _expect(c, three, 6, 40, 300, 0,
                       "the only chunk so far came from a deposed leader")

@@ -161,7 +161,7 @@ async def _damage_long_file(c: Cluster) -> None:
         if region.end > size:
             continue    # the store has moved that batch
         cases = list(_corruptions(c, image, region))
-        if number == 0 and c.kit_at_least("1.10"):
+        if number == 0:
             cases += _header_flips(image, region)
         if region.name == last.name == regions[-1].name and \
                 region.end < last.end <= regions[-1].start:
@@ -191,8 +191,7 @@ async def any_damage(c: Cluster) -> str:
     are lost. A second run damages small and large batches in one long file.
     The node must refuse to start, or have everything that it acknowledged."""
     if c.config["segment_bytes"] != SEGMENT_BYTES:
-        if c.kit_at_least("1.7"):
-            await _damage_long_file(c)
+        await _damage_long_file(c)
         return ""
     history = History(c, (await sit(c, 2))[0])
     await history.write()
@@ -210,10 +209,8 @@ async def any_damage(c: Cluster) -> str:
                           c.rng.randrange(region.start, region.end),
                           c.rng.randrange(8))
         await _check_start(history, what)
-        if c.kit_at_least("1.7"):
-            for damage in history._damages(region):
-                await _replace_disk(c, *damage)
-                await _check_start(history, what)
-    if c.kit_at_least("1.10"):
-        await _lose_every_batch(history)
+        for damage in history._damages(region):
+            await _replace_disk(c, *damage)
+            await _check_start(history, what)
+    await _lose_every_batch(history)
     return f"{len(batches)} batches"

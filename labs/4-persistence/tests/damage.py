@@ -229,7 +229,7 @@ async def flip_in_the_middle(c):
                 observed=f"only {region} changed")
         front = min(region.end - 1, region.start + 60)
         # Only its checksum protects the first header: no other precedes it.
-        every = 1 if damaged == 0 and c.kit_at_least("1.10") else 4
+        every = 1 if damaged == 0 else 4
         for at in (*places(c, region._replace(end=front), every),
                    region.end - 1):
             await c.disk.restore(1, image)
@@ -282,7 +282,7 @@ async def flip_at_the_end(c):
     image = await c.disk.image(1)
     cases = [[(at, c.rng.randrange(8))] for at in places(c, region, 2)]
     at = image[region.name].find(ENTRIES[-1], region.start, region.end)
-    if at >= 0 and c.kit_at_least("1.10"):
+    if at >= 0:
         cases.append([(at, 7), (at + 1, 0)])  # neighbors in two bytes
     for flips in cases:
         await c.disk.restore(1, image)

@@ -108,8 +108,7 @@ async def vote_on_bad_disk(c):
     1's process crashes. If the candidate gets the vote, node 1 must remember
     that vote after a restart."""
     two, three = await sit(c, 2, 3)
-    if c.kit_at_least("1.10"):
-        two, three = await _first_vote_fails(c, two)
+    two, three = await _first_vote_fails(c, two)
     await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
     term = 10
     for fault in ("a sync fails", "the next one fails", "full", "node 1 dies"):
@@ -312,8 +311,7 @@ async def snapshot_without_room(c):
     c.check(count <= MANY, expected=f"at most {MANY} writes in a second in which "
             "nothing is proposed", observed=str(count),
             hint="After a failed snapshot, wait before the next attempt.")
-    is_timed = c.kit_at_least("1.2")    # older assignments set no time limit
-    if is_timed and not has_ended:
+    if not has_ended:
         await c.sleep(22_000)
     await c.disk.set(1, full=ROOM, op_us=0)
     if has_ended:  # perhaps before its log was long
@@ -322,7 +320,7 @@ async def snapshot_without_room(c):
     await c.until(lambda: any(act.kind in (SNAPSHOT, RESTORE)
                               for act in latest_life(c, 1)),
                   what="a snapshot is taken once the disk has free space",
-                  limit_s=SOON_S / 2 if is_timed else SOON_S)
+                  limit_s=SOON_S / 2)
     await _lose_snapshot(c, first)
 
 
@@ -364,8 +362,7 @@ async def overtaken_pieces(c):
         await matches(c, two, 5, far, 5, True,
                       "that entry is the last one in the snapshot")
         two, _ = await sit_again(c, 2, 3)
-    if c.kit_at_least("1.8"):
-        await _continue_far(c, two, far)
+    await _continue_far(c, two, far)
 
 
 async def _continue_far(c: Any, two: Any, far: int) -> None:
@@ -484,6 +481,5 @@ async def crash_at_the_cut(c):
         await crash_among(
             c, snapshot, propose_at_sync(c, b"%d" % number + bytes(size),
                                          begun + late, snapshot))
-    if c.kit_at_least("1.10"):
-        await _crash_during_removals(c)
+    await _crash_during_removals(c)
     await has_all(c, [1])

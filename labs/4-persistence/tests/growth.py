@@ -71,10 +71,8 @@ async def seldom_if_large(c):
     commands, once with a single large one, and once while commands keep
     arriving. Finally, two snapshots are about an hour apart."""
     await leads(c)
-    if c.kit_at_least("1.7"):
-        await _limit_counts_bytes(c)
-    if c.kit_at_least("1.8"):
-        await _limit_holds_under_load(c)
+    await _limit_counts_bytes(c)
+    await _limit_holds_under_load(c)
     await write(c, commands("first ", 40, size=8000))
     before = sum(act.kind == SNAPSHOT for act in c.log.acts(1))
     for command in commands("second ", 80, size=8000):

@@ -75,7 +75,7 @@ async def install_in_chunks(c):
 
 @test("Duplicate and out-of-order chunks are handled correctly",
       part="B", points=1,
-      peers=[2, 3], before={"1.10": {"ids": (1, 2), "peers": (2,)}},
+      peers=[2, 3],
       config=CALM, rule=INSTALL, safety=True)
 async def wrong_offsets(c):
     """The leader's chunks are out of order and duplicated, and the first chunk
@@ -109,8 +109,7 @@ async def wrong_offsets(c):
                      "installed")
     await two._transfer(1, 20, 1, data, len(data), offset=150)
     await has_book(c, 1, book(20), "the snapshot's commands")
-    if c.kit_at_least("1.10"):
-        await _change_leader_in_transfer(c, two, others[0])
+    await _change_leader_in_transfer(c, two, others[0])
 
 
 async def _change_leader_in_transfer(c: Any, old: Seat, new: Seat) -> None:
@@ -157,7 +156,7 @@ async def older_comes_late(c):
 
     async def send_older(covered: List[bytes], term: int = 1) -> None:
         """Refusing an older snapshot loses nothing."""
-        with c.aside(unless=not c.kit_at_least("1.10")):
+        with c.aside():
             await two.install_all(term, len(covered), 1, state_of(covered),
                                   1000)
 
@@ -207,13 +206,12 @@ async def older_comes_late(c):
             await has_book(c, 1, book(last),
                            f"the commands of the snapshot up to entry {last}")
         await two.give(1, last, 1, [(1, b"one more")], commit=last + 1)
-    if c.kit_at_least("1.10"):
-        await send_older(book(last - 1), term=2)
-        with c.hint("An older snapshot must not replace the snapshot's file."):
-            two, = await sit_again(c, 2)
-            await two.append(2, last + 1, 1, commit=last + 1)
-            await has_book(c, 1, book(last) + [b"one more"],
-                           "all commands, after a crash")
+    await send_older(book(last - 1), term=2)
+    with c.hint("An older snapshot must not replace the snapshot's file."):
+        two, = await sit_again(c, 2)
+        await two.append(2, last + 1, 1, commit=last + 1)
+        await has_book(c, 1, book(last) + [b"one more"],
+                       "all commands, after a crash")
 
 
 async def repeat_first_request(c: Any, two: Seat, last: int) -> None:

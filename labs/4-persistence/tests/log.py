@@ -147,7 +147,7 @@ async def append_survives(c):
                          f"{msg['conflict_index']}",
                 hint="The entries must be on disk when await_store_sync "
                      "returns OK, before the reply to AppendEntries is sent.")
-    if c.kit_at_least("1.7") and c.proxy.name == "sim":
+    if c.proxy.name == "sim":
         await _batches_of_every_size(c, two, last, last_term)
 
 
@@ -276,14 +276,13 @@ async def group_sync(c):
             hint="Before a waiting caller writes a batch, check whether "
                  "another caller's sync has already covered the changes of "
                  "the waiting caller.")
-    if c.kit_at_least("1.8"):
-        await c.kill(node)
-        leader = (await c.log.commit(b"two nodes")).node
-        await c.disk.set(leader, sync_us=50_000)
-        await check_ends_under_load(
-            c, lambda: c.log.propose(leader, b"under load"),
-            lambda number: c.log.propose(leader, b"load %d" % number), 20,
-            what="the PROPOSE of 'under load' returns",
-            load="another command arrives",
-            hint="await_store_sync waits only for the changes that were made "
-                 "before the call.")
+    await c.kill(node)
+    leader = (await c.log.commit(b"two nodes")).node
+    await c.disk.set(leader, sync_us=50_000)
+    await check_ends_under_load(
+        c, lambda: c.log.propose(leader, b"under load"),
+        lambda number: c.log.propose(leader, b"load %d" % number), 20,
+        what="the PROPOSE of 'under load' returns",
+        load="another command arrives",
+        hint="await_store_sync waits only for the changes that were made "
+             "before the call.")

@@ -107,7 +107,7 @@ async def majority_power(c):
 async def power_cuts(c):
     """Clients propose commands continuously. At three random moments, all
     nodes lose power. In the simulator, that tears the writes in progress."""
-    tears = c.proxy.name == "sim" and c.kit_at_least("1.10")
+    tears = c.proxy.name == "sim"
     if tears:
         for node in c.ids:
             await c.disk.set(node, torn=1, sync_us=2000)

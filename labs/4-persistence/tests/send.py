@@ -55,7 +55,7 @@ async def next_chunk(c: Cluster, seat: Seat, wanted: int = 0,
             if frame.msg["entries"] and not frame.msg["prev_log_index"]:
                 hint = ("Node 1 still sends entry 1, which its snapshot "
                         "covers. Check that a snapshot compacts the log.")
-            fits = c.kit_at_least("1.8") and not frame.msg["prev_log_index"]
+            fits = not frame.msg["prev_log_index"]
             await seat.reply(frame, success=fits, conflict_index=int(not fits))
     if hint == NOT_SENT and any(
             (sent.method, sent.to) == (Method.INSTALL_SNAPSHOT, seat.id)
@@ -122,9 +122,8 @@ async def send_in_chunks(c):
             if done:
                 await c.log.propose(1, b"not in it", SOON_S)
                 await take_snapshot(c)
-            is_held = done and c.kit_at_least("1.10")
             await three.reply(frame,
-                              next_offset=HELD if is_held else len(have))
+                              next_offset=HELD if done else len(have))
             if done:
                 break
         c.check(forgot == 2 and done, expected="the leader restarts the "
@@ -253,7 +252,7 @@ async def deposed_by_chunk(c):
     two, three = await sit(c, 2, 3)
     _, led, following = await lead_with_snapshot(c, (two, three))
     try:
-        if c.proxy.name == "sim" and c.kit_at_least("1.9"):
+        if c.proxy.name == "sim":
             await _reply_to_next_leadership(c, two, three, led[-1].index)
         for next_offset in (0, CHUNKS["snapshot_chunk_bytes"], 2**64 - 1):
             await answer_in_a_later_term(c, three, next_offset)
@@ -464,8 +463,7 @@ async def sends_what_it_names(c):
     for n in range(1, 2 * LATE):
         if not await send_after_fault(c, n, led):
             break
-    if c.kit_at_least("1.10"):
-        for operation in range(n // 2, 3 * n // 2):  # around the rename
-            await _send_during_fault(c, operation, led)
-        await _send_shorter_snapshot(c)
+    for operation in range(n // 2, 3 * n // 2):  # around the rename
+        await _send_during_fault(c, operation, led)
+    await _send_shorter_snapshot(c)
     return f"{n} faults"

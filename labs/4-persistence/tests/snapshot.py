@@ -128,8 +128,7 @@ async def die_twice(c):
             await back(c)
         if taken:
             break
-    if c.kit_at_least("1.10"):
-        await _lose_snapshot(c, c.log.commands())
+    await _lose_snapshot(c, c.log.commands())
 
 
 async def _lose_snapshot(c: Any, first: List[bytes]) -> None:
@@ -255,7 +254,7 @@ async def damaged_snapshot(c):
                     "cannot start without the snapshot."):
             await has_promised(c, 1)
         await c.power_cut(1)
-    if c.kit_at_least("1.7") and c.proxy.name == "sim":
+    if c.proxy.name == "sim":
         await _damage_ranges(c, image, [region])
         await _replace_disk(c, "all damage is undone", image)
         await back(c)

@@ -32,12 +32,11 @@ async def equal_snapshots(c: Cluster) -> None:
             with c.hint("After you sync the directory, read the snapshot's "
                         "header back and compare its index."):
                 await beside_the_log(lead, after_ms, sync_us, True)
-    if c.kit_at_least("1.10"):
-        for sync_us, sync in itertools.product((500, 1500), range(6, 12)):
-            await _beside_removals(lead, 12, sync, sync_us, True)
-            await lead.finish(lead.transfer(lead.top + 1, lead.same_state, 1))
-        for sync_us, sync in itertools.product((1500, 2500, 4000), (1, 2)):
-            await _transfer_beside_removals(lead, sync, sync_us)
+    for sync_us, sync in itertools.product((500, 1500), range(6, 12)):
+        await _beside_removals(lead, 12, sync, sync_us, True)
+        await lead.finish(lead.transfer(lead.top + 1, lead.same_state, 1))
+    for sync_us, sync in itertools.product((1500, 2500, 4000), (1, 2)):
+        await _transfer_beside_removals(lead, sync, sync_us)
 
 
 async def failed_restore(lead: Leader, fault: Fault) -> None:

@@ -243,7 +243,7 @@ async def _beside_removals(lead: Leader, files: int, sync: int, sync_us: int,
     _next_entry_fills_file(lead)
     await with_fault(lead, {"fail_at": sync},
                      lead.snapshot() if is_snapshot else lead.go_on())
-    if is_snapshot and lead.c.kit_at_least("1.10"):
+    if is_snapshot:
         await lead.snapshot()
     with lead.c.hint(_SHARED_DIRECTORY):
         await lead.restart()
@@ -329,10 +329,9 @@ async def any_step_fails(c):
         if c.now_ms() < LAST_MS:
             await case(lead, *details)
             tried += 1
-    if c.kit_at_least("1.10"):
-        for n in range(1, 5):
-            await _failed_chunk_and_take(lead, n)
-        await _failed_starts_with_files(lead)
+    for n in range(1, 5):
+        await _failed_chunk_and_take(lead, n)
+    await _failed_starts_with_files(lead)
     return f"{tried} faults"
 
 

@@ -44,7 +44,7 @@ def charge_refusal(c: Cluster, node: int, command: str, reply: Any) -> None:
 def unsafe_if(c: Cluster, is_harm: bool) -> str:
     """The argument `violates` for a check that can see a wrong value stored.
     A test without prerequisites also runs before GET is written."""
-    counts = c.spec.graded and c.spec.needs and c.kit_at_least("1.10")
+    counts = c.spec.graded and c.spec.needs
     return "one-store" if is_harm and counts else ""
 
 

@@ -41,7 +41,7 @@ async def read_index_applied(c: Cluster) -> None:
 async def reads_while_keys_expire(c: Cluster) -> None:
     """Links take 20 ms, and a key expires every 20 ms for three seconds. One
     client reads, while others keep renewing a lock. A slow read only gets a
-    note, because kit 1.7 taught a loop of ticks that causes it."""
+    note."""
     node = await leader(c)
     reader, writer = await c.client(node), await c.client(node)
     await c.link("*", "*", delay_ms=20)

@@ -215,12 +215,8 @@ class Drawn:
         packet = [self.request_of(session, 2) for session in held]
         if held and self.rng.random() < 0.7:
             await self.send(packet)
-            # Not its last request again: kits before 1.2 did not say whether
-            # that counts when it comes to who is forgotten.
             old = self.request_of(held[0], -1)
-            packet = [old]
-            if self.c.kit_at_least("1.3"):  # says that a read is no request
-                packet.append(("REQ", held[0], old[2] + 2, "GET", "a"))
+            packet = [old, ("REQ", held[0], old[2] + 2, "GET", "a")]
             if self.rng.random() < 0.3:
                 await self.send(packet)
                 await self.restart()
@@ -231,8 +227,8 @@ class Drawn:
             await self.send([self.request_of(session) for session in held])
 
     def draw(self, keys: Sequence[str], words: Sequence[str]) -> Words:
-        """A random command. Older kits did not define what a number is."""
-        is_awkward = self.c.kit_at_least("1.6") and self.rng.random() < 0.3
+        """A random command."""
+        is_awkward = self.rng.random() < 0.3
         return draw(self.rng, self.model, keys, words, is_awkward)
 
     def command(self) -> Words:

@@ -156,7 +156,7 @@ async def expiry_kept(c):
     await number(c, one, "CAS", "cas", version, "2")
     await says(c, one, b"OK", "SET", "kept", "2", "KEEPTTL")
     await says(c, one, b"OK", "SET", "kept if there", "2", "XX", "KEEPTTL")
-    if c.kit_at_least("1.10") and c.proxy.name == "sim":
+    if c.proxy.name == "sim":
         await _check_expiry_cleared(c, one)
     for key, is_kept in (("set", False), ("incr", True), ("append", True),
                          ("cas", False), ("kept", True),

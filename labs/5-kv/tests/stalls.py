@@ -119,8 +119,7 @@ class Stalls:
         self.asks, self.tasks = await self.prepare(c, self.turn), []
         if stall == EXPIRED:
             await says(c, 1, b"OK", "SET", "mortal", "x", "PX", 500)
-            if c.kit_at_least("1.9"):
-                self.asks = [_with_expired_key(ask) for ask in self.asks]
+            self.asks = [_with_expired_key(ask) for ask in self.asks]
             self.asks.append(Ask([("GET", "mortal")], None))
         if stall == RESTORED:
             await says(c, 1, b"OK", "SNAPSHOT", rule=STATE)

@@ -47,13 +47,12 @@ async def keys(c):
     await says(c, one, 2, "DEL", "a", "no", "b", "a")
     await says(c, one, [None, None], "MGET", "a", "b")
     await says(c, one, 0, "DEL", "a")
-    if c.kit_at_least("1.8"):
-        many = [f"key {number}" for number in range(MAX_KEYS)]
-        with c.hint("A command can have up to KV_MAX_KEYS keys."):
-            await says(c, one, b"OK", "SET", many[-1], "last")
-            await says(c, one, [None] * (MAX_KEYS - 1) + [b"last"], "MGET", *many)
-            await says(c, one, MAX_KEYS, "EXISTS", *many[-1:] * MAX_KEYS)
-            await says(c, one, 1, "DEL", *many)
+    many = [f"key {number}" for number in range(MAX_KEYS)]
+    with c.hint("A command can have up to KV_MAX_KEYS keys."):
+        await says(c, one, b"OK", "SET", many[-1], "last")
+        await says(c, one, [None] * (MAX_KEYS - 1) + [b"last"], "MGET", *many)
+        await says(c, one, MAX_KEYS, "EXISTS", *many[-1:] * MAX_KEYS)
+        await says(c, one, 1, "DEL", *many)
     await says(c, one, 1, "DBSIZE")
 
 
@@ -197,8 +196,7 @@ async def compare_and_set(c):
     await says(c, one, b"C", "GET", "k")
     many = [word for step in range(200) for word in (f"new {step}", "x")]
     await says(c, one, 0, "MSETNX", "k", "D", *many)
-    if c.kit_at_least("1.10"):
-        await says(c, one, None, "GET", many[-2])
+    await says(c, one, None, "GET", many[-2])
     await says(c, one, 1, "EXISTS", "k", *many[::2])
     await says(c, one, b"OK", "SET", "k", "D", "XX", "EXAT", 1)
     await says(c, one, None, "GET", "k")

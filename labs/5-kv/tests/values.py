@@ -33,10 +33,9 @@ async def at_limits(store: Drawn) -> None:
     await store.send([*(("APPEND", "long", b"7" * size)
                         for size in (2, 1, 0, 1)),
                       ("INCRBY", "long", 1)])
-    if store.c.kit_at_least("1.7"):
-        half = pool.MAX_VALUE_BYTES // 2
-        for size in half, half + 1, half:
-            await store.send([("APPEND", "halves", b"7" * size)])
+    half = pool.MAX_VALUE_BYTES // 2
+    for size in half, half + 1, half:
+        await store.send([("APPEND", "halves", b"7" * size)])
     keys = ["sum"] * (pool.MAX_KEYS - 1)
     await store.send([("EXISTS", *keys, "long"), ("MGET", *keys, "none"),
                       ("DEL", *keys, "long"), ("DBSIZE",)])
@@ -65,8 +64,7 @@ async def any_values(c: Cluster) -> None:
     pairs of extreme numbers, a value grows to its limit, and commands name
     1,023 keys. The node restarts from a snapshot, and a transaction reads
     1.5 MB. Replies are compared with the grader's model of the store."""
-    if c.kit_at_least("1.10"):
-        await check_stored_values(c, await leader(c))
+    await check_stored_values(c, await leader(c))
     store = await drawn(c)
     keys = c.rng.sample(pool.STRINGS, len(pool.STRINGS))
     for key, value in zip(keys, pool.STRINGS):
@@ -82,5 +80,4 @@ async def any_values(c: Cluster) -> None:
     await says(c, store.node, b"OK", "SNAPSHOT", rule=STATE)
     await store.reboot()
     await store.send([("DBSIZE",), *itertools.product(("GETM", "PTTL"), keys)])
-    if c.kit_at_least("1.10"):
-        await _check_large_transaction(c)
+    await _check_large_transaction(c)

@@ -9,7 +9,6 @@ process stands still, its clock does not.
 from __future__ import annotations
 
 import asyncio
-from contextlib import nullcontext
 from functools import partial
 
 from conclave import Method, RespError, exploration, own_stages, test
@@ -35,7 +34,7 @@ async def no_messages(c):
         await kv.get("x")
     beats = 2 + (c.now_ms() - began_ms) / c.config["heartbeat_ms"]
     # The lease depends on labs 3 and 5, so their own code is checked here.
-    with own_stages() if c.kit_at_least("1.3") else nullcontext():
+    with own_stages():
         for node in others(c, one):
             sent = [frame for frame in appends(c, since) if frame.to == node]
             c.check(len(sent) <= beats, node=one,

@@ -89,9 +89,6 @@ async def ends(c):
     await c.sleep(1500)
     heard_ms = c.now_ms()
     await two.append(3)
-    if not c.kit_at_least("1.8"):  # No correct leader names another one.
-        await two.outcome_of(await two.send(Method.APPEND_ENTRIES, term=3,
-                                            leader=3))
     for after_ms in (0, 1000, PROMISE_MS - NEAR_MS):
         await until_ms(c, heard_ms + after_ms)
         await refused(c, three, 9,

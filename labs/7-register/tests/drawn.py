@@ -134,9 +134,7 @@ class Round:
         if mood == "late":
             seat.holds = set(self.methods)
         elif mood == "slow":
-            # Kit 1.1 did not say how slow a reply may be.
-            delay_ms = 200 if c.kit_at_least("1.2") else 10
-            await c.link(seat.id, 1, delay_ms=delay_ms)
+            await c.link(seat.id, 1, delay_ms=200)
             until_ms = LIMIT_MS
         elif mood == "unreachable":
             await c.cut(1, seat.id)

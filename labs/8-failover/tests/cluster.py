@@ -40,8 +40,6 @@ async def nothing_left(c: Any, before: Sequence[int], done: int, limit_s: float 
                        ) -> None:
     """The clients have ended, and soon so have the coroutines that served them;
     before: how many there were on each node."""
-    if not c.kit_at_least("1.2"):   # Task 9 did not require it
-        return
     for node, count in zip(c.ids, before):
         async def is_tidy() -> bool:
             return await coroutines(c, node) <= count + _MOST_LEFT
@@ -60,8 +58,7 @@ async def words(c):
     this is repeated with a delay of 160 ms on all links. Then a server restarts and
     must rejoin."""
     total, slow = 0, None
-    # Kit 1.1 did not mention slow links.
-    tries_slow_links = c.proxy.name == "sim" and c.kit_at_least("1.2")
+    tries_slow_links = c.proxy.name == "sim"
     for node in (*c.ids, *(c.ids if tries_slow_links else ())):
         if node == 1 and total:
             await until_group(c, 3)

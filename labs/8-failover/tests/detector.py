@@ -177,8 +177,7 @@ async def notices_restart(c):
         return not (await beliefs(c, 2))[3].trusted
 
     first_ms = 0.0
-    # Kit 1.1 did not say that a restart must not increase the timeout.
-    for _ in range(6 if c.proxy.name == "sim" and c.kit_at_least("1.2") else 0):
+    for _ in range(6 if c.proxy.name == "sim" else 0):
         await c.kill(3)
         killed_ms = c.now_ms()
         limit_s = 3 * max(first_ms, c.config["detect_ms"]) / 1000 if first_ms else 2
@@ -302,8 +301,6 @@ async def limited_patience(c):
                            "suspicion.")
         await c.heal()
         await until_trusted(c, [3], [2], ACCURATE, "node 2 trusts node 3 again")
-    if not c.kit_at_least("1.3"):   # one timeout for all peers was allowed
-        return
     await c.kill(1)
     await c.until(lambda: is_suspected(1), limit_s=2.5 / HASTE,
                   what="node 2 suspects node 1 quickly, because only the "
@@ -342,9 +339,7 @@ async def trusts_again(c):
 async def own_sleep(c):
     """Node 2 is paused for slightly longer than detect_ms, and then for up to ten
     seconds. The test runs in the simulator, where no other node is late."""
-    # Before kit 1.3, Task 4 mentioned only a pause of ten seconds.
-    short_ms = (110, 150, 200, 300, 1000) if c.kit_at_least("1.3") else ()
-    for pause_ms in (*short_ms, 10_000):
+    for pause_ms in 110, 150, 200, 300, 1000, 10_000:
         await c.pause(2)
         await c.sleep(pause_ms + c.rng.randint(0, 100))
         await c.resume(2)

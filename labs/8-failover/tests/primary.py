@@ -159,18 +159,17 @@ async def shared(c):
     c.check(len(numbers) <= 2, node=2,
             expected="the primary makes at most two checkpoints",
             observed=f"it made {len(numbers)}")
-    if c.kit_at_least("1.8"):
-        async def next_update() -> None:
-            latest = max(one.msg["number"] for one in three.updates)
-            while three.updates[-1].msg["number"] <= latest:
-                await c.sleep(20)
+    async def next_update() -> None:
+        latest = max(one.msg["number"] for one in three.updates)
+        while three.updates[-1].msg["number"] <= latest:
+            await c.sleep(20)
 
-        await c.sleep(1000)
-        await check_ends_under_load(
-            c, next_update, lambda _: c.cmd(2, "INCR", "n"), 20,
-            what="the primary sends an update", load="a request arrives",
-            hint="Count checkpoint_ms from the first request that no update "
-                 "covers. Later requests must not restart the timer.")
+    await c.sleep(1000)
+    await check_ends_under_load(
+        c, next_update, lambda _: c.cmd(2, "INCR", "n"), 20,
+        what="the primary sends an update", load="a request arrives",
+        hint="Count checkpoint_ms from the first request that no update "
+             "covers. Later requests must not restart the timer.")
 
 
 async def join_slowly(c: Any, monitor: Any, one: Place) -> None:
@@ -243,14 +242,12 @@ async def far_view(monitor: Any, *members: Member) -> None:
 
 async def asks_to_join(c: Any, monitor: Any, *others: Place) -> None:
     """Node 2 is removed, and before it is let in another one leads."""
-    # Before kit 1.3, Task 12 did not require a second Join after a reply.
-    repeats = 1 if c.kit_at_least("1.3") else 0
     for seat in others:
         await far_view(monitor, seat.me)
         since = len(c.frames)
         await c.until(lambda: sum(
             one.method == Method.JOIN and one.type == "REQUEST" and one.to == seat.id
-            for one in c.frames[since:]) > repeats,
+            for one in c.frames[since:]) > 1,
                       rule="labs/8-failover/README.md, failover/12a: a server that is not a "
                       "member keeps asking the primary to join",
                       what=f"node 2 keeps sending Join to the primary, {seat.me}",

@@ -54,16 +54,6 @@ def changed(view: View, expected: int, by: Member, adds: bool, who: Member
     return View(number + 1, rest)
 
 
-def with_allowed_order(c: Any, wanted: View, before: View, seen: View) -> View:
-    """The view to expect. Kit 1.1 did not say that a new member comes last, so for
-    that kit it may take any position after the primary."""
-    others = tuple(one for one in seen.members if one in before.members)
-    is_allowed = not c.kit_at_least("1.2") and others == before.members \
-        and (seen.number, seen.members[:1]) == (wanted.number, wanted.members[:1]) \
-        and sorted(seen.members) == sorted(wanted.members)
-    return seen if is_allowed else wanted
-
-
 # ---- What nodes say of themselves ------------------------------------------
 
 async def view_of(c: Any, node: int) -> View:
@@ -148,8 +138,7 @@ class Place(Seat):
 
     def begin(self) -> None:
         """From now on it answers, and sends heartbeats."""
-        if self.c.kit_at_least("1.8"):
-            self.held.clear()  # Their stream ended with the node's restart.
+        self.held.clear()  # Their stream ended with the node's restart.
         self._tasks = [asyncio.ensure_future(self._serve()),
                        asyncio.ensure_future(self._beat())]
 
@@ -284,8 +273,7 @@ class Monitor(Place):
         self._waiting: List[Any] = []            # View calls
 
     def begin(self) -> None:
-        if self.c.kit_at_least("1.8"):
-            self._waiting.clear()  # Their stream ended with the node's restart.
+        self._waiting.clear()  # Their stream ended with the node's restart.
         super().begin()
 
     async def take(self, frame: Any) -> None:

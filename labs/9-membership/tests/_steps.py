@@ -129,10 +129,9 @@ async def one_change(c: Cluster) -> None:
     requests."""
     two, last = await led(c, 2, 15)
     hold(two, last)
-    if c.kit_at_least("1.10"):
-        asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
-        await c.sleep(50)
-        c.note("a SET waits, because no follower has stored it")
+    asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
+    await c.sleep(50)
+    c.note("a SET waits, because no follower has stored it")
     first = Change(c, "REMOVE", 2)
     await first.waits("no other change is in progress, and no follower has "
                       "stored this one", ANSWERS)
@@ -152,10 +151,8 @@ async def one_change(c: Cluster) -> None:
     await last.append(TERM_OF_ANOTHER, len(last.log), last.log[-1][0],
                       [(TERM_OF_ANOTHER, b"")])
     await lost.says("-LOST", why="node 1 was deposed")
-    requests = [("ADD", 2), ("REMOVE", 15)]
-    if c.kit_at_least("1.10"):  # These would change nothing.
-        requests += [("ADD", 15), ("REMOVE", 2)]
-    for words in requests:
+    # The last two would change nothing.
+    for words in ("ADD", 2), ("REMOVE", 15), ("ADD", 15), ("REMOVE", 2):
         await Change(c, *words).says("-MOVED or -CLUSTERDOWN",
                                      why="node 1 is not the leader")
 

@@ -70,7 +70,6 @@ async def six_apart(c):
 @test("Your nodes and reference nodes elect each other", points=1, part="C",
       ids=[1, 2, 3, 4, 5], guests=[2, 4, 5],
       logs={1: [1, 1], 2: [1, 1], 3: [1], 4: [1], 5: [1]},
-      before={"1.9": {"logs": {1: [1], 2: [1]}}},
       config=BRISK, needs="leader_cut_off", rule=PROGRESS)
 async def two_authors_lead(c):
     """Nodes 1 and 2 have one more entry than the others. In a partition of

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from conclave import test
 from conclave_lab_8_failover.words import (
-    CALM, NO_VIEW, VIEWS, Member, around, changed, restart, with_allowed_order)
+    CALM, NO_VIEW, VIEWS, Member, around, changed, restart)
 
 
 @test("The monitor follows view.h for random change requests",
@@ -27,8 +27,7 @@ async def drawn_changes(c):
             who = seat.me
         if any(one.id == who.id and one != who for one in view.members):
             continue   # another life of a member: view.h leaves that open
-        wanted = changed(view, expected, seat.me, adds, who)
+        view = changed(view, expected, seat.me, adds, who)
         seen = await seat.change(expected, adds, who)
-        view = with_allowed_order(c, wanted, view, seen)
         c.check(seen == view, expected=f"the monitor replies with {view}",
                 observed=f"it replied with {seen}", node=1)
