@@ -110,6 +110,20 @@ async def two_ask_at_once(c):
                 observed="both requests were refused")
 
 
+async def _check_term_of_vote(c: Any, two: Seat, three: Seat) -> None:
+    call = await two.send(Method.REQUEST_VOTE, budget_ms=60_000, term=6,
+                          candidate=2)
+    await c.sleep(100)
+    await three.ask_vote(7)
+    answer = await two.answer_to(call)
+    c.check(not answer["granted"] or answer["term"] == 6,
+            expected="a vote for node 2's request of term 6 carries term 6",
+            observed=f"the vote was granted with term {answer['term']}",
+            rule="labs/2-election/README.md, Task 2",
+            hint="Set the reply's term before await_store_sync. Another "
+                 "request can raise the node's term while you wait.")
+
+
 @test("A vote for node 0 counts as a vote", part="A", points=2,
       ids=[0, 1, 2], peers=[0, 2], config=CALM, needs="grants_a_vote",
       rule=VOTE_2, about="vote-once", safety=True)
