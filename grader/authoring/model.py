@@ -1,8 +1,7 @@
 """Model answers: a lab's partial solutions, made fit to read and to work on.
 
 A self-study workspace runs `python3 -m authoring.model 2-election 4a` in its
-kit, and reads the lab's files before and after that step as JSON
-(conclave/learn/model.py).
+kit, and reads the result of answer() as JSON (conclave/learn/model.py).
 """
 
 from __future__ import annotations
@@ -11,13 +10,13 @@ import json
 import pathlib
 import re
 import sys
-from typing import Iterator, NamedTuple, Set, Tuple
+from typing import Dict, Iterator, NamedTuple, Set, Tuple
 
 from conclave.common import c_source
-from conclave.course import starters
+from conclave.course import starters, tasks
 from skeleton import make_skeleton
 
-from . import layout
+from . import excerpts, layout
 from .c_edits import Files, items, words
 from .partial import Partial, without_markers
 
@@ -89,10 +88,23 @@ def files(partial: Partial, state: Files) -> Files:
     return found
 
 
-def main(folder: str, label: str) -> None:
-    partial = Partial(ROOT / "solution" / folder)
-    json.dump([files(partial, partial.before(label)),
-               files(partial, partial.after(label))], sys.stdout)
+def answer(partial: Partial, label: str, has_skeleton: bool = True
+           ) -> Tuple[Tuple[str, ...], Files, Dict[str, excerpts.Excerpts]]:
+    """The step's hints, the files after it, and what to show of them."""
+    task = partial.tasks[partial.labels.index(label)]
+    before = files(partial, partial.before(label))
+    after = files(partial, partial.after(label))
+    # The files that the step lists come first, in its order.
+    order = dict.fromkeys([*dict(task.code), *partial.sources])
+    return tasks.hints(partial.lab, task), after, {
+        file: excerpts.choose(task, file, before[file], after[file],
+                              make_skeleton(partial.sources[file], file),
+                              has_skeleton) for file in order}
+
+
+def main(folder: str, label: str, *options: str) -> None:
+    json.dump(answer(Partial(ROOT / "solution" / folder), label,
+                     "--own-design" not in options), sys.stdout)
 
 
 if __name__ == "__main__":

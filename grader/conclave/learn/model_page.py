@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import difflib
-import re
-from typing import List, Set
+from typing import List, Sequence
 
-from ..common import c_source
-from . import hint_page, model
+from . import hint_page, markdown, model
 from .route import Step
-from .screen import BOLD, CYAN, DIM, GREEN, YELLOW, Line
+from .screen import BOLD, CYAN, DIM, GREEN, YELLOW, Line, readme
 from .session import Session
 
 
@@ -19,68 +16,50 @@ def is_offered(session: Session) -> bool:
         session.passes or hint_page.is_exhausted(session))
 
 
-def lines(step: Step, answer: model.Answer, is_whole: bool = False
-          ) -> List[Line]:
-    """The definitions that the step changes, or their whole files."""
-    files = [file for file, text in answer.after.items()
-             if _new_rows(answer.before[file], text)]
-    note = "One way to do it. + marks what this step adds or changes."
-    if not files:
-        files = [file for file in answer.after if file.endswith(".c")]
-        note, is_whole = "This step adds no code. Here is the whole lab.", True
-    found = [Line(f"Model answer: {step.subject} ({step.id})", BOLD),
-             Line(note, DIM)]
-    for file in files:
-        text = answer.after[file]
-        rows, new = text.splitlines(), _new_rows(answer.before[file], text)
-        found += [Line(), Line(f"{step.folder}/{file}", CYAN)]
-        for block in _blocks(text):
-            if is_whole or new.intersection(block):
-                found.append(Line())
-                found += [Line(f"+ {rows[at]}", GREEN) if at in new
-                          else Line(f"  {rows[at]}".rstrip()) for at in block]
+def lines(step: Step, answer: model.Answer, is_whole: bool = False,
+          width: int = 80) -> List[Line]:
+    """The step's idea, and then its code or the whole files."""
+    found = [Line(f"Model answer: {step.subject} ({step.id})", BOLD), Line()]
+    for hint in answer.hints:
+        found += map(Line, markdown.render(hint, readme(step), width))
+        found.append(Line())
+    changed = [file for file, rows in answer.excerpts.items() if rows.own]
+    found.append(Line(
+        "One way to do it. + marks what this step adds or changes." if changed
+        else "This step adds no code; it tests that of the earlier steps.",
+        DIM))
+    if is_whole:
+        for file in changed or answer.excerpts:
+            count = len(answer.after[file].splitlines())
+            found += _code(step, answer, file, [range(count)])
+        return found
+    same = [name for rows in answer.excerpts.values()
+            for name in rows.unchanged]
+    if same:
+        found.append(Line(f"The model leaves {', '.join(same)} unchanged, and "
+                          "does the work in the marked code.", DIM))
+    earlier = []
+    for file, rows in answer.excerpts.items():
+        found += _code(step, answer, file, rows.own)
+        earlier += _code(step, answer, file, rows.earlier)
+    if earlier:
+        found += [Line(), Line("Used above, and provided or written earlier "
+                               "(your code may differ):", BOLD), *earlier]
     return found
 
 
-def _blocks(text: str) -> List[range]:
-    """The runs of rows between the blank lines outside all braces."""
-    blocks, start, depth = [], 0, 0
-    rows = zip(text.split("\n"), c_source.code_of(text).split("\n"))
-    for at, (row, code) in enumerate(rows):
-        depth += code.count("{") - code.count("}")
-        if not (row or depth):
-            blocks.append(range(start, at))
-            start = at + 1
-    return blocks
-
-
-def _new_rows(before: str, after: str) -> Set[int]:
-    """The rows of `after` with new code. A function is compared only with its
-    own earlier form."""
-    old, new = (re.sub(r" +", "", c_source.without_comments(text)).split("\n")
-                for text in (before, after))
-    earlier = c_source.functions_in(before)
-    pairs = []
-    for name, function in c_source.functions_in(after).items():
-        former = earlier.get(name)
-        pairs.append((
-            [*range(former.first - 1, former.last)] if former else [],
-            [*range(function.first - 1, function.last)]))
-    old_inside, new_inside = zip(*pairs, ([], []))
-    pairs.append((sorted(set(range(len(old))).difference(*old_inside)),
-                  sorted(set(range(len(new))).difference(*new_inside))))
-    found: Set[int] = set()
-    for old_rows, new_rows in pairs:
-        rows = [at for at in new_rows if new[at]]
-        # From the end, so that closing braces match their own.
-        rows.reverse()
-        matcher = difflib.SequenceMatcher(
-            None, [old[at] for at in reversed(old_rows) if old[at]],
-            [new[at] for at in rows], autojunk=False)
-        for kind, _, _, start, end in matcher.get_opcodes():
-            if kind != "equal":
-                found.update(rows[start:end])
-    return found
+def _code(step: Step, answer: model.Answer, file: str,
+          definitions: Sequence[Sequence[int]]) -> List[Line]:
+    rows, new = answer.after[file].splitlines(), answer.excerpts[file].new
+    found = [Line(), Line(f"{step.folder}/{file}", CYAN)]
+    last = -2
+    for definition in definitions:
+        if definition[0] != last + 1:
+            found.append(Line())
+        found += [Line(f"+ {rows[at]}", GREEN) if at in new
+                  else Line(f"  {rows[at]}".rstrip()) for at in definition]
+        last = definition[-1]
+    return found if definitions else []
 
 
 def question(steps: List[Step]) -> str:
@@ -112,8 +91,8 @@ class ModelPage:
             return False
         return True
 
-    def lines(self) -> List[Line]:
-        return lines(self._step, self._answer, self._is_whole)
+    def lines(self, width: int) -> List[Line]:
+        return lines(self._step, self._answer, self._is_whole, width)
 
     def footer(self) -> List[Line]:
         if self.proposed:
