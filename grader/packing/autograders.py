@@ -34,7 +34,7 @@ from .tracked import Trouble, tracked
 _DRIVER = tuple(f"grader/classroom/{name}" for name in (
     "__init__.py", "drive.py", "common/", "results/", "intake/", "grading/"))
 _FOR_STAFF = (*kit.GRADING, "grader/packing/instructor.mk")
-_OURS = re.compile(r"solution/(\d+-[^/]+/[^/]+\.[ch]|hidden/.+\.py)")
+_OURS = re.compile(r"solution/(\d+-[^/]+/[^/]+\.[ch]|hidden/(.+\.py|older/.+|catches))")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 _SPACE = uuid.UUID("6d6dd0fc-8d2c-5a58-9c55-0b2e3a7f1c11")  # of our names
 

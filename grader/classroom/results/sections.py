@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import List, Set, Tuple
 
 from conclave.common.failure import GraderError
-from conclave.course import discover, syllabus
+from conclave.course import discover, frozen_tests, syllabus
 from conclave.course.course_file import Assignment, BadCourse, CourseFile
 
 from ..common.notice import notice
@@ -92,7 +92,7 @@ def _ungraded_parts(graded: store.Graded, plan: CourseFile, section: Assignment
     if not parts or str(graded.meta.get("options")).endswith(digest):
         return set()
     try:
-        courses = syllabus.apply(plan, discover.load_all(_LABS))
+        courses = syllabus.apply(plan, frozen_tests.load_all(_LABS.parent, plan.kit))
     except (BadCourse, GraderError):  # Grading reports these errors.
         return set()
     wanted = {course.lab.name: set(course.points()) for course in courses}

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import pathlib
-from typing import List
+from dataclasses import replace
+from typing import List, Optional
 
-from ..course import course_file, discover, syllabus
+from ..course import course_file, discover, frozen_tests, syllabus
 from .mine import with_own_tests
 
 
-def load(root: pathlib.Path) -> List[discover.Course]:
-    """The labs' tests, the course's and the student's own. Raises BadOwnTest,
-    BadOfficial and GraderError."""
-    return with_own_tests(root, syllabus.apply(
-        course_file.find(root), discover.load_all(root / "labs")))
+def load(root: pathlib.Path, kit: Optional[str] = None) -> List[discover.Course]:
+    """The labs' tests, the course's and the student's own. `kit` overrides the
+    course file's. Raises BadOwnTest, BadOfficial and GraderError."""
+    plan = course_file.find(root)
+    plan = replace(plan, kit=kit or plan.kit)
+    return with_own_tests(root, syllabus.apply(plan, frozen_tests.load_all(root, plan.kit)))

@@ -18,7 +18,7 @@ import sys
 from typing import Sequence
 
 from ..common.failure import GraderError
-from ..course import course_file, discover, syllabus
+from ..course import course_file, frozen_tests, syllabus
 from ..course.official import BadOfficial
 from ..course.spec import SIM
 from ..debug import ROOT, Debugged
@@ -33,8 +33,8 @@ DIRECTORY = ROOT / "build" / "debugged-test"  # launch.json names it
 
 def record(what: str) -> str:
     """Fills DIRECTORY, and returns a line that describes the result."""
-    courses = syllabus.apply(course_file.find(ROOT),
-                             discover.load_all(ROOT / "labs"))
+    plan = course_file.find(ROOT)
+    courses = syllabus.apply(plan, frozen_tests.load_all(ROOT, plan.kit))
     course, seed, stack = names.replayed(
         courses, [], what if ":" in what else f"{what}:1")
     if SIM not in course.tests[0].worlds:

@@ -4,7 +4,8 @@ Up to that kit, labs/N-name/tests/words.py was labs/N-name/tests_words.py, and
 an instructor added a file by naming it in FILES of labs/N-name/tests.py. Such
 a file works in either directory, and can import the modules by either name.
 
-A name that a module has lost since a release is found in tests/retired.py.
+A name or module that a lab has lost since a release is found in that release's
+frozen tests, which are then imported as conclave_frozen_KIT_N_name.
 """
 
 from __future__ import annotations
@@ -16,11 +17,15 @@ import re
 import sys
 from functools import partial
 from types import ModuleType
-from typing import Any, List, Optional, cast
+from typing import Any, Iterator, List, Optional, cast
 
 from basics.manifest import MANIFEST, read_manifest
 
+from . import frozen_archives
+
 PREFIX = "tests_"
+_LAB = "conclave_lab_"
+_OLDER = pathlib.Path(__file__).resolve().parents[3] / "handout" / "older"
 
 
 class _OldNames:
@@ -29,7 +34,7 @@ class _OldNames:
     def find_spec(self, fullname: str, path: Any, target: Any = None
                   ) -> Optional[importlib.machinery.ModuleSpec]:
         package, _, name = fullname.rpartition(".")
-        if package.startswith("conclave_lab_") and name.startswith(PREFIX) \
+        if package.startswith(_LAB) and name.startswith(PREFIX) \
                 and _has_new_name(pathlib.Path(path[0]), name):
             return importlib.machinery.ModuleSpec(fullname, cast(Any, self))
         return None
@@ -44,7 +49,38 @@ class _OldNames:
             f"{package}.{name.removeprefix(PREFIX)}")
 
 
+class _LostModules(_OldNames):
+    """Imports a module that a lab no longer has from its frozen tests."""
+
+    def find_spec(self, fullname: str, path: Any, target: Any = None
+                  ) -> Optional[importlib.machinery.ModuleSpec]:
+        package, _, name = fullname.rpartition(".")
+        # The grader itself looks for `report`, which a lab need not have.
+        if package.startswith(_LAB) and name != "report" and \
+                any(_frozen_modules(package, name.removeprefix(PREFIX))):
+            return importlib.machinery.ModuleSpec(fullname, cast(Any, self))
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        package, _, name = module.__name__.rpartition(".")
+        sys.modules[module.__name__] = next(_frozen_modules(package, name.removeprefix(PREFIX)))
+
+
 sys.meta_path.insert(0, _OldNames())
+sys.meta_path.append(_LostModules())
+
+
+def _frozen_modules(package: str, *names: str) -> Iterator[ModuleType]:
+    """Imports a lab's modules of these names from each release, newest first."""
+    lab = package.removeprefix(_LAB)
+    for archive in reversed(frozen_archives.of_lab(_OLDER, lab.replace("_", "-"))):
+        directory = frozen_archives.unpacked(archive)
+        frozen = ModuleType(f"conclave_frozen_{archive.parent.name.replace('.', '_')}_{lab}")
+        frozen.__path__ = [str(directory)]
+        sys.modules.setdefault(frozen.__name__, frozen)
+        for name in names:
+            if (directory / f"{name}.py").is_file():
+                yield importlib.import_module(f"{frozen.__name__}.{name}")
 
 
 def _has_new_name(tests: pathlib.Path, name: str) -> bool:
@@ -57,22 +93,21 @@ def add_files(package: ModuleType, lab: pathlib.Path) -> None:
         parent, _, last = name.rpartition(".")
         if parent == package.__name__:
             vars(package).setdefault(PREFIX + last, module)
-            if (lab / "tests" / "retired.py").is_file() and last != "retired":
-                vars(module).setdefault("__getattr__",
-                                        partial(_retired, module.__name__))
+            if module.__name__ == name:
+                vars(module).setdefault("__getattr__", partial(_lost_name, name))
     known = getattr(package, "FILES", ())
     added = (importlib.import_module(f"{package.__name__}.{name}")
              for name in _added(lab))
     vars(package)["FILES"] = tuple(dict.fromkeys((*known, *added)))
 
 
-def _retired(module: str, name: str) -> Any:
-    """Looks up a name that a module lacks. retired.py loads on first use."""
-    if not name.startswith("_") and name not in ("FILES", "conclave_test"):
-        retired = importlib.import_module(
-            f"{module.rpartition('.')[0]}.retired")
-        if name in vars(retired):
-            return vars(retired)[name]
+def _lost_name(module: str, name: str) -> Any:
+    """Looks up a name that a module lacks. Kit 1.10 kept such names in retired.py."""
+    package, _, last = module.rpartition(".")
+    if not name.startswith("__") and name not in ("FILES", "conclave_test"):
+        for frozen in _frozen_modules(package, last, "retired"):
+            if name in vars(frozen):
+                return vars(frozen)[name]
     raise AttributeError(f"module {module!r} has no attribute {name!r}")
 
 

@@ -14,7 +14,7 @@ from typing import List, Optional, Set, Tuple
 
 from basics.lab_names import name_of
 
-from ..course import discover, schedule, self_study, syllabus, tasks
+from ..course import discover, frozen_tests, schedule, self_study, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..course.places import Function
 from ..course.spec import SIM
@@ -107,7 +107,7 @@ def _graded(root: pathlib.Path, plan: CourseFile) -> Optional[Set[str]]:
     if not (plan.kit or any(one.parts or one.drop
                             for one in plan.labs.values())):
         return None
-    courses = syllabus.apply(plan, discover.load_all(root / "labs"))
+    courses = syllabus.apply(plan, frozen_tests.load_all(root, plan.kit))
     checked = set()
     for course in older.graded(root, plan.kit, courses):
         directory = root / "labs" / course.lab.folder

@@ -1,0 +1,104 @@
+"""Replaces the labs' tests with those of a released kit.
+
+Every command that obeys `--kit` or the course key `kit` loads the labs here.
+The frozen tests take the package names of today's, so that hidden tests and a
+course's own tests import the frozen helpers.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import re
+import sys
+from dataclasses import replace
+from typing import List, Optional, Sequence
+
+from basics.lab_names import name_of
+
+from . import discover, frozen_archives, kit, official
+from .discover import Course
+
+_TEST_NAME = re.compile(r"^@.*?^(?:async )?def (\w+)", re.MULTILINE | re.DOTALL)
+
+
+def load_all(root: pathlib.Path, version: Optional[str], names: Sequence[str] = ()
+             ) -> List[Course]:
+    """discover.load_all() for the kit `version`. None means today's kit."""
+    return of_kit(root, version, discover.load_all(root / "labs", names))
+
+
+def of_kit(root: pathlib.Path, version: Optional[str], courses: Sequence[Course]
+           ) -> List[Course]:
+    """Takes today's labs, and returns them with the tests of the kit `version`."""
+    number = _released(root, version)
+    needed = {stage for course in courses for stage in course.lab.stages}
+    frozen = {}
+    for path in discover.test_files(root / "labs"):
+        folder = path.relative_to(root / "labs").parts[0]
+        if name_of(folder) not in needed:
+            continue
+        archive = number and frozen_archives.find(root / "handout" / "older", folder, number)
+        if archive:
+            frozen[folder] = discover.load(path, frozen_archives.unpacked(archive))
+        elif _is_frozen(folder):  # An earlier call has replaced today's modules.
+            discover.load(path)
+    return [_with_newer_tests(frozen[course.lab.folder], course)
+            if course.lab.folder in frozen else course for course in courses]
+
+
+def _released(root: pathlib.Path, version: Optional[str]) -> str:
+    """The kit's number, or "" for today's kit."""
+    number = (version or "").partition("+")[0]
+    return number if number and number != kit.number(root) else ""
+
+
+def _is_frozen(folder: str) -> bool:
+    file = getattr(sys.modules.get(discover.package_of(folder)), "__file__", None)
+    return file is not None and f"/{folder}/" not in file
+
+
+def _with_newer_tests(frozen: Course, today: Course) -> Course:
+    """Adds the tests and checks that the frozen lab lacks. Today's steps need
+    the checks. A newer test counts only if a course file gives it points."""
+    old_names = {test.name for test in (*frozen.tests, *frozen.lab.checks)}
+    new_names = {test.name for test in (*today.tests, *today.lab.checks)}
+    tests = [test for test in today.tests
+             if test.name not in old_names and test.part in frozen.lab.parts]
+    checks = [replace(check, in_steps=check.name in new_names) for check in frozen.lab.checks]
+    checks += [replace(check, part=check.part if check.part in frozen.lab.parts else "")
+               for check in today.lab.checks if check.name not in old_names]
+    return Course(replace(frozen.lab, checks=tuple(checks)), (*frozen.tests, *tests))
+
+
+def with_hidden(root: pathlib.Path, version: Optional[str], directory: pathlib.Path,
+                courses: Sequence[Course]) -> List[Course]:
+    """official.with_hidden() for labs that of_kit() has returned."""
+    number = _released(root, version)
+    result = []
+    live = []
+    for course in courses:
+        archive = number and frozen_archives.find(directory / "older", course.lab.folder, number)
+        if archive:
+            result.append(_with_frozen_hidden(directory, archive, course))
+        else:
+            live.append(course)
+    result += official.with_hidden(directory, live)
+    order = [course.lab.folder for course in courses]
+    return sorted(result, key=lambda course: order.index(course.lab.folder))
+
+
+def _with_frozen_hidden(directory: pathlib.Path, archive: pathlib.Path, course: Course
+                        ) -> Course:
+    """Keeps the tests that an instructor has added to the kit's hidden tests.
+    The file `catches` names the kit's own."""
+    frozen = discover.with_file(frozen_archives.unpacked(archive) / "tests.py", course, True)
+    path, catches = directory / course.lab.folder / "tests.py", directory / "catches"
+    if not (path.is_file() and catches.is_file()):
+        return frozen
+    known = {test.name for test in frozen.tests}
+    known.update(re.findall(rf" {course.lab.name}/(\w+)", catches.read_text(encoding="utf-8")))
+    if known.issuperset(_TEST_NAME.findall(path.read_text(encoding="utf-8"))):
+        return frozen
+    added = [test for test in discover.with_file(path, course, True).tests
+             if test.name not in known]
+    return Course(frozen.lab, (*frozen.tests, *added))
