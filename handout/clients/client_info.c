@@ -16,6 +16,7 @@
 #include "client_cluster.h"
 #include "client_commands.h"
 #include "client_health.h"
+#include "client_table.h"
 #include "co.h"
 #include "node.h"
 
@@ -288,5 +289,5 @@ void client_info_start(void)
 {
     started_us = node_upcall_us();
     client_command("INFO", 1, 0, info);
-    client_command("ROLE", 1, 1, tell_role);
+    client_offer_command("ROLE", 1, 1, tell_role);
 }

@@ -9,7 +9,7 @@
 #include "boot_history.h"
 #include "boot_prevote.h"
 #include "boot_recall.h"
-#include "client.h"
+#include "client_table.h"
 #include "co.h"
 #include "disk_room.h"
 #include "election.h"
@@ -119,7 +119,7 @@ void boot_start(const struct machine *machine)
     raft_init(0, NO_NODE);
     machine_start(machine);
     client_command("SNAPSHOT", 1, 1, snapshot);
-    client_command("TAIL", 2, 2, tail);
+    client_offer_command("TAIL", 2, 2, tail);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

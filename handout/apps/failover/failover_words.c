@@ -6,7 +6,7 @@
  *     TRUSTS id 1 or 0: whether it trusts that node, which may be itself
  */
 #include "app.h"
-#include "client.h"
+#include "client_table.h"
 #include "co.h"
 #include "detector.h"
 #include "failover_app.h"
@@ -85,8 +85,8 @@ static void count_suspicions(void *arg)
 
 void failover_words_start(void)
 {
-    client_command("VIEW", 1, 1, await_view_command);
-    client_command("TRUSTS", 1, 2, await_trusts_command);
+    client_offer_command("VIEW", 1, 1, await_view_command);
+    client_offer_command("TRUSTS", 1, 2, await_trusts_command);
 }
 
 void failover_suspicions_start(void)

@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "app.h"
-#include "client.h"
+#include "client_table.h"
 #include "gossip.h"
 #include "local_set.h"
 #include "node.h"
@@ -150,18 +150,18 @@ void app_start(void)
     for (size_t i = 0; i < sizeof key_commands / sizeof *key_commands; i++) {
         const struct key_command *command = &key_commands[i];
 
-        client_add(&(struct client_command){.name = command->name,
-                                            .min_argc = command->min_argc,
-                                            .max_argc = command->max_argc,
-                                            .keys = {1, 1, 1},
-                                            .is_write = command->is_write,
-                                            .is_ordered = true,
-                                            .data = command,
-                                            .fn = run_key_command});
+        client_offer(&(struct client_command){.name = command->name,
+                                              .min_argc = command->min_argc,
+                                              .max_argc = command->max_argc,
+                                              .keys = {1, 1, 1},
+                                              .is_write = command->is_write,
+                                              .is_ordered = true,
+                                              .data = command,
+                                              .fn = run_key_command});
     }
-    client_command("ALIVE", 1, 1, list_live_members);
-    client_command("SUMMARY", 1, 1, summarize);
-    client_command("AGES", 1, 1, list_ages);
+    client_offer_command("ALIVE", 1, 1, list_live_members);
+    client_offer_command("SUMMARY", 1, 1, summarize);
+    client_offer_command("AGES", 1, 1, list_ages);
     service_start();
     gossip_start();
     rpc_start();

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #include "app.h"
+#include "client_table.h"
 #include "co.h"
 #include "kv_ask.h"
 #include "kv_script.h"
@@ -312,6 +313,18 @@ static int run(struct client_request *requests[], int count)
 
 /* ---- Registering ------------------------------------------------------------------ */
 
+static bool is_in_first_kit(const char *name)
+{
+    static const char *const names[] = {
+        "get",  "set", "mget",   "del",  "exists", "append", "incrby",
+        "incr", "ttl", "dbsize", "getm", "cas",    "session"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (word_is(bytes_text(name), names[i]))
+            return true;
+    return false;
+}
+
 void kv_front_start(void)
 {
     /* A transaction or a lock can keep a request waiting for another group. */
@@ -319,8 +332,8 @@ void kv_front_start(void)
 
     kv_store_start();
     kv_script_start();
-    for (const struct kv_word *word = kv_words; word->name; word++)
-        client_add(&(struct client_command){
+    for (const struct kv_word *word = kv_words; word->name; word++) {
+        struct client_command command = {
             .name = word->name,
             .min_argc = word->least,
             .max_argc = word->most,
@@ -328,7 +341,13 @@ void kv_front_start(void)
             .is_write = word->is_write,
             .is_abandonable = is_abandonable,
             .data = word,
-            .batch_fn = run});
+            .batch_fn = run};
+
+        if (is_in_first_kit(word->name))
+            client_add(&command);
+        else
+            client_offer(&command);
+    }
     client_add(&(struct client_command){.name = "req",
                                         .min_argc = 4,
                                         .is_write = true,

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "client_commands.h"
+#include "client_table.h"
 #include "co.h"
 #include "event.h"
 #include "kv_ask.h"
@@ -372,7 +373,7 @@ void kv_keyspace_start(void)
         struct client_command command = commands[i];
         command.is_ordered = true;
         command.is_write = command.fn == flush;
-        client_add(&command);
+        client_offer(&command);
     }
     cond_init(&walk_ended, "another walk over all keys");
     client_info("Memory", put_memory);

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client_table.h"
 #include "kv_expiry.h"
 #include "kv_retry.h"
 #include "kv_script.h"
@@ -306,6 +307,6 @@ void kv_script_start(void)
         struct client_command command = commands[i];
         command.is_ordered = true;
         command.is_abandonable = kv_below.await_together != NULL;
-        client_add(&command);
+        client_offer(&command);
     }
 }

@@ -22,7 +22,7 @@
 
 #include "app.h"
 #include "cancel.h"
-#include "client.h"
+#include "client_table.h"
 #include "kv_ask.h"
 #include "kv_pairs.h"
 #include "sharding_app.h"
@@ -294,10 +294,10 @@ static const struct client_part parts[] = {{"end", 6, 6, end},
 
 void txn_words_start(void)
 {
-    client_add(&(struct client_command){.name = "TXN",
-                                        .min_argc = 2,
-                                        .is_write = true,
-                                        .is_abandonable = true,
-                                        .parts = parts,
-                                        .fn = await_part_with_deadline});
+    client_offer(&(struct client_command){.name = "TXN",
+                                          .min_argc = 2,
+                                          .is_write = true,
+                                          .is_abandonable = true,
+                                          .parts = parts,
+                                          .fn = await_part_with_deadline});
 }
