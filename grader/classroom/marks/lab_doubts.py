@@ -8,7 +8,7 @@ from typing import Collection, Iterator, List, Sequence
 
 from basics import lab_names
 from conclave.common.failure import GraderError
-from conclave.course import (discover, kit, official, own_labs, releases,
+from conclave.course import (discover, frozen_tests, kit, official, own_labs, releases,
                              syllabus)
 from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
@@ -27,6 +27,7 @@ def warnings(plan: CourseFile, courses: Sequence[Course],
     for course in graded:
         found += _overridden_points(
             plan, defined.get(course.lab.name, course), course)
+        found += _removed_points(plan, defined.get(course.lab.name, course))
         found += _hidden_without_part(plan, course)
         found += [line.removeprefix("warning: ") for line in own_labs.warnings(
             course.lab, [test.name for test in course.tests if test.own_labs],
@@ -40,8 +41,9 @@ def before_grading(plan: CourseFile, labs: Sequence[str]) -> List[str]:
         return []
     try:
         courses = discover.load_all(ROOT / "labs", labs)
-        every = official.with_hidden(ROOT / "solution" / "hidden", courses) \
-            if plan.hidden else courses
+        every = frozen_tests.of_kit(ROOT, plan.kit, courses)
+        if plan.hidden:
+            every = frozen_tests.with_hidden(ROOT, plan.kit, ROOT / "solution" / "hidden", every)
         graded = older.graded(ROOT, plan.kit, syllabus.apply(
             plan, every, hidden=bool(plan.hidden)))
     except (GraderError, official.BadOfficial, older.BadKit):
@@ -83,6 +85,16 @@ def _unused_tests(plan: CourseFile, labs: Collection[str]) -> Iterator[str]:
                 yield (f"the tests in {directory / folder} are not graded, "
                        f"because neither `hidden` nor `tests` in "
                        f"{plan.path.name} names {directory.name}")
+
+
+def _removed_points(plan: CourseFile, defined: Course) -> Iterator[str]:
+    """Finds `points` for tests that only earlier kits grade."""
+    if plan.kit:
+        return
+    for section in plan.sections_of(defined.lab.name):
+        for name in syllabus.removed(section.points, defined):
+            yield (f"[lab {section.title}] gives points to {name}, which this kit no longer "
+                   "grades; remove that entry, or set `kit` to keep the earlier tests")
 
 
 def _overridden_points(plan: CourseFile, defined: Course, graded: Course

@@ -35,9 +35,7 @@ class LabNames(unittest.TestCase):
     def test_every_released_name_can_be_imported(self):
         promised = set().union(*released("names").values())
         self.assertIn("conclave_lab_3_replication.words.WAKES", promised)
-        self.assertEqual(list(missing(promised)), [],
-                         "keep these names, or move them to the lab's "
-                         "tests/retired.py")
+        self.assertEqual(list(missing(promised)), [])
 
     def test_every_released_helper_takes_its_parameters(self):
         discover.load_all(ROOT / "labs")
