@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Dict, List
 
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language._outages import BUDGET_MS, outlast
 from .messages import Service
 from .retry import operation
 from .words import (CALM, FAILED, LONG_MS, MANY, MAX_BODY, NO_METHOD, ONCE,
@@ -114,7 +115,7 @@ async def duplicate_waits(c):
     """While the handler of an add is blocked, the same request arrives twice
     more, once on another stream. Then the first request's stream breaks. A
     second add is blocked too, until after its deadline. Both adds must run to
-    completion, once each."""
+    completion, once each. In the simulator, they are blocked for a minute."""
     [seat] = await around(c, 1, 2)
     await c.cmd(1, "SERVICE.GATE", "CLOSED")
     first = await seat.peer.dial(1)
@@ -123,8 +124,8 @@ async def duplicate_waits(c):
     two = {"client": 8, "sequence": 1, "amount": 3}
     await seat.ask(Service.ADD, first, **one)
     await until_served(c, 1, "add", [1, 0, 0], "the first execution starts")
-    again = [await seat.ask(Service.ADD, **one), await seat.ask(
-        Service.ADD, other, **one)]
+    again = [await seat.ask(Service.ADD, stream, budget_ms=BUDGET_MS, **one)
+             for stream in (None, other)]
 
     async def another_begins() -> bool:
         await seat.ask(Service.ADD, budget_ms=100, **two)
@@ -135,9 +136,14 @@ async def duplicate_waits(c):
                  "duplicates wait")
     first.reset()
     await c.sleep(150)
+    early = {frame.call_id for frame in c.frames
+             if (frame.type, frame.frm) == ("REPLY", 1)}
+    await outlast(c, 0)
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     for call, stream in zip(again, (None, other)):
         reply = await seat.answered(call, stream)
+        if reply["outcome"] != 0 and call not in early:  # It gave up later.
+            reply = await seat.call(Service.ADD, **one)
         c.check(reply.get("previous") == 0, observed=short(reply),
                 expected="a duplicate gets the reply of the first execution: "
                          "the previous counter value 0")

@@ -11,6 +11,7 @@ import itertools
 from typing import Any
 
 from conclave import Clients, test
+from conclave.language._outages import Speed
 
 from .rules import never_came, steps
 from .words import (ALONE, MOVES, SHARDS, all_have_left, key_in, map_of,
@@ -18,6 +19,7 @@ from .words import (ALONE, MOVES, SHARDS, all_have_left, key_in, map_of,
 
 FIVE = {group: [group] for group in range(1, 6)}
 _DOES = ("get", "get", "set", "append")
+_OUTAGE_MS = 50_000  # less than SHARD_MOVE_DEADLINE_MS
 
 
 async def until_served(c: Any, clients: Clients) -> None:
@@ -232,11 +234,19 @@ async def old_map(c):
 async def others_served(c):
     """Group 2 is down while a shard is moving to it, and clients use all other
     shards. Then group 2 restarts and receives the shard, although the shard's
-    old owner is now down. Finally, the old owner restarts too."""
+    old owner is now down. The old owner restarts too. Finally, a shard's owner is
+    down when its move begins. Each outage lasts until shortly before the kit
+    would cancel the move. Afterward, moves must be as fast as before."""
+    async def there_and_back(_: int) -> None:
+        for group in 3, 1:
+            await move(c, 4, group, 9)
+
+    speed = Speed(c, "moving a shard there and back", there_and_back)
     keys = [key_in(shard) for shard in range(SHARDS)]
     await move(c, 4, 3, 5, 6)
     for shard, key in enumerate(keys):
         await says(c, 3 if shard in (5, 6) else 1, b"OK", "SET", key, "old")
+    await speed.measure()
     await c.kill(2)
     asked = await leads_nowhere(c, 4, 2, 3)
     await c.sleep(30_000)
@@ -248,6 +258,9 @@ async def others_served(c):
     c.check(not asked.done(), rule=MOVES,
             expected="SHARD MOVE does not return before shard 3 is in group 2",
             observed="SHARD MOVE has already returned")
+    await c.sleep(_OUTAGE_MS - 30_000)
+    if asked.done() and asked.result() != b"OK":  # It may give up in the end.
+        asked = await leads_nowhere(c, 4, 2, 3)
     await c.kill(1)
     await c.start(2)
     await c.sleep(5_000)
@@ -255,3 +268,11 @@ async def others_served(c):
     await c.until(asked.done, what="the shard arrives", rule=MOVES)
     all_have_left(c)
     await says(c, 2, b"old", "GET", keys[3], rule=MOVES)
+    await c.kill(3)
+    asked = await leads_nowhere(c, 4, 2, 5)
+    await c.sleep(_OUTAGE_MS)
+    await c.start(3)
+    await c.until(asked.done, what="SHARD MOVE returns", rule=MOVES)
+    await move(c, 4, 2, 5)  # The first controller may have given up.
+    await says(c, 2, b"new", "GET", keys[5], rule=MOVES)
+    await speed.check("labs/10-sharding/README.md, Part C")

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, Dict, Sequence, Set
 
 from conclave import Cluster, Failure, Frame, Method
+from conclave.language._outages import OUTAGE_MS, STALLED_SYNC_US
 
 from .causes import test
 from .voter import _or_refusal
@@ -354,13 +355,16 @@ async def nothing_left_behind(c):
       config={"heartbeat_ms": 100, "election_min_ms": 500,
               "election_max_ms": 800, "rpc_timeout_ms": 90,
               "store_sync_ms": 200},
+      clusters=[{"config": {"election_min_ms": 6000, "election_max_ms": 7000}},
+                {}],
       rule=DURABLE,
       about="durable", safety=True)
 async def own_vote_survives_crash(c):
     """A candidate is killed as soon as its first RequestVote reaches a peer.
     The candidate has voted for itself, so after the restart it must not vote
     for another node in that term. At first its disk is so slow that the next
-    timeout expires before the vote is durable."""
+    timeout expires before the vote is durable. In the simulator, the last sync
+    never ends. Another seed repeats this with longer elections."""
     async def slow_at_first():
         await c.disk.set(1, sync_us=1_000_000)
         await c.sleep(c.config["election_max_ms"] + c.config["store_sync_ms"])
@@ -373,6 +377,20 @@ async def own_vote_survives_crash(c):
     await c.restart(1)
     two, _ = await sit(c, 2, 3)
     await _or_refusal(c, two.ask_vote(term), term)
+    if c.proxy.name == "sim":
+        await _campaign_on_stalled_disk(c)
+
+
+async def _campaign_on_stalled_disk(c: Cluster) -> None:
+    c.may_give_up(1)
+    await c.disk.set(1, sync_us=STALLED_SYNC_US)
+    await c.sleep(100)  # A sync that has begun may still complete.
+    last_term = max(campaigns(c, 1))
+    await c.sleep(OUTAGE_MS)
+    c.check(max(campaigns(c, 1)) == last_term, node=1, violates="durable",
+            expected="node 1 requests no vote before a sync has completed",
+            observed=f"it requested votes in term {max(campaigns(c, 1))}")
+    await c.power_cut(1)
 
 
 @test("A leader that learns of a higher term steps down", part="B", points=2,

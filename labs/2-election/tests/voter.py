@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, Awaitable, Dict, Optional, Sequence, Tuple
 
 from conclave import Cluster, Method
+from conclave.language._outages import BUDGET_MS, check_stalled_disk
 from conclave.language.seat import ErrorReply
 
 from .causes import test
@@ -238,8 +239,8 @@ async def vote_survives_crash(c):
     """The voter is killed and restarted as soon as its reply arrives. A sync
     takes 300 ms, so a reply that was sent before the sync finished is detected.
     The test also sends repeated requests, and requests whose deadline is
-    shorter than a sync. The last vote is in a term that the node has already
-    synced."""
+    shorter than a sync. One vote is in a term that the node has already synced.
+    In the simulator, the last sync never ends."""
     two, _ = await sit(c, 2, 3)
     c.may_give_up(1)
     for budget_ms in (5000, 100):
@@ -276,7 +277,12 @@ async def vote_survives_crash(c):
         await two.append(7)
         await _or_refusal(c, two.ask_vote(7), 7)
         await c.restart(1)  # The rule vote-kept checks what the node recovers.
-        await sit(c, 2)
+        two, = await sit(c, 2)
+        await check_stalled_disk(
+            c, lambda: two.send(Method.REQUEST_VOTE, budget_ms=BUDGET_MS,
+                                term=8, candidate=2),
+            lambda reply: reply["granted"], "node 1 does not grant its vote",
+            violates="durable")
 
 
 async def ask_during_syncs(c: Any, seats: Sequence[Seat]) -> None:

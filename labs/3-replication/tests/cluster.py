@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+from conclave.language._outages import BUDGET_MS, outlast
+
 from .causes import test
 from .words import (BRISK, COMPLETE, LEADERS, PROPOSE, READS, SAME,
                     SOON_S, bytes_by_link, others)
@@ -49,21 +51,23 @@ async def large_entries(c):
       rule=LEADERS + " 3")
 async def follower_fails(c):
     """One follower is killed, and then the other. No command may commit as
-    long as both followers are down. Then both restart."""
+    long as both followers are down, which is a minute in the simulator. Then
+    both restart."""
     made = await c.log.commit(b"first")
     one, other = others(c, made.node)
     await c.kill(one)
     for number in range(3):
         await c.log.commit(b"one down %d" % number)
     await c.kill(other)
-    alone = asyncio.ensure_future(c.log.propose(made.node, b"alone"))
-    await c.sleep(400)
+    alone = asyncio.ensure_future(
+        c.log.propose(made.node, b"alone", BUDGET_MS / 1000))
+    await outlast(c, 400)
     c.check(not alone.done() or not alone.result().ok,
             expected="no command is committed while only one of three nodes is "
                      "up",
             observed=f"node {made.node} replied OK to the command 'alone' "
                      "without a majority",
-            rule=COMPLETE)
+            rule=COMPLETE, violates="commit-quorum")
     await c.start(one)
     await c.log.commit(b"one back")
     await c.start(other)
@@ -233,19 +237,21 @@ async def diverged_logs(c):
       config=BRISK, needs="agreement", rule=READS)
 async def cut_off_unconfirmed(c):
     """The leader is isolated and does not notice. The others elect a new leader
-    and commit a command."""
+    and commit a command. Then they are down, for a minute in the simulator."""
     made = await c.log.commit(b"first")
     await c.isolate(made.node)
-    asked = asyncio.ensure_future(c.log.confirm(made.node))
+    asked = asyncio.ensure_future(c.log.confirm(made.node, BUDGET_MS / 1000))
     found = await c.log.commit(b"second", among=others(c, made.node))
-    late = asyncio.ensure_future(c.log.confirm(made.node))
-    await c.sleep(200)
+    late = asyncio.ensure_future(c.log.confirm(made.node, BUDGET_MS / 1000))
+    await c.power_cut(*others(c, made.node))
+    await outlast(c, 200)
     for one in (asked, late):
         c.check(not one.done() or one.result() != "OK",
                 expected=f"node {made.node} does not confirm its leadership, "
                          f"because node {found.node} has since become leader "
                          "and committed a command",
                 observed="CONFIRM returned OK")
+    await c.start()
     await c.heal()
     for one in (asked, late):
         reply = await one

@@ -8,13 +8,14 @@ from typing import Any, List, Sequence, Tuple
 from conclave import Cluster, Follower, follow, leads
 from conclave.common.failure import shows_harm
 from conclave.language._load import check_ends_under_load
+from conclave.language._outages import OUTAGE_MS, STALLED_SYNC_US
 
 from ._incidental import _check_lost, _supply_no_op
 from ._retries import (_check_confirmed, _check_waits, _give, _until_committed,
                        _until_follower_applies)
 from .causes import test
 from .traffic import propose_all
-from .words import (COMPLETE, DURABLE, KEEN, LEADERS, OLD_TERMS, READS,
+from .words import (COMPLETE, DURABLE, KEEN, LEADERS, OLD_TERMS, READS, SLOW,
                     SOON_S, check_applied_are, next_appends, stored,
                     take_over, until_applied, until_led)
 
@@ -246,14 +247,15 @@ async def own_disk_counts(c):
 
 
 @test("A re-elected leader's commits survive its crash", part="B", points=1,
-      peers=[2, 3], needs="commits", config=SLOW_SYNC, worlds=("sim",),
+      peers=[2, 3], needs="commits", worlds=("sim",),
+      config=dict(SLOW, store_sync_ms=100),
       rule=COMPLETE,
       about="own-disk", safety=True)
 async def own_disk_counts_again(c):
     """Node 1 syncs five entries that no other node stores. Another leader
     replaces those entries with one entry, and node 1 is elected again. Node
     1's new entries are not durable yet, although the old entries at the same
-    indexes were durable."""
+    indexes were durable. Finally, a sync of the leader never ends."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     term = await until_led(c, two, three)
@@ -273,6 +275,14 @@ async def own_disk_counts_again(c):
     made = await _until_committed(c, await c.log.propose(1, b"b"),
                                   "'b' is committed, because node 2 has stored it")
     await disk_has(c, two, made)
+    await leads(c, two, above_term=made.term)
+    c.may_give_up(1)
+    await c.disk.set(1, sync_us=STALLED_SYNC_US)
+    made = await c.log.propose(1, b"c", 2 * OUTAGE_MS / 1000, OUTAGE_MS)
+    c.check(not made.ok, node=1, rule=DURABLE, violates="own-disk",
+            expected="'c' is not committed, because only node 2 has synced it",
+            observed="PROPOSE returned OK")
+    await c.power_cut(1)
 
 
 async def disk_has(c: Any, two: Follower, made: Any) -> None:

@@ -1,8 +1,12 @@
-"""Lab 3, part A: a follower whose disk is full. Lab 4 repeats the scenario."""
+"""Lab 3, part A: a follower's disk is full or stalls. Lab 4 repeats this."""
 
 from __future__ import annotations
 
-from conclave import Cluster, sit, test
+from typing import List, Tuple
+
+from conclave import Cluster, Method, Seat, sit, test
+from conclave.language._outages import (BUDGET_MS, check_stalled_disk,
+                                        repeat_slowly)
 
 from ._retries import _give
 from .words import CALM, DURABLE
@@ -11,6 +15,22 @@ TERM = 2
 ROUNDS = 6
 ENTRY_BYTES = 5000
 PLENTY = 1 << 30
+
+
+async def _send(leader: Seat, term: int, last: int,
+                entries: List[Tuple[int, bytes]]) -> None:
+    await leader.send(Method.APPEND_ENTRIES, budget_ms=BUDGET_MS, term=term,
+                      leader=leader.id, prev_log_index=last,
+                      prev_log_term=term, entries=entries)
+
+
+async def append_to_stalled_disk(c: Cluster, leader: Seat, term: int,
+                                 last: int) -> None:
+    """Repeats the entry after `last`, which has this term. Ends a test."""
+    await check_stalled_disk(
+        c, lambda: _send(leader, term, last, [(term, b"stalled")]),
+        lambda reply: reply["success"] and reply["match_index"] > last,
+        f"node 1 does not acknowledge entry {last + 1}", violates="durable")
 
 
 async def append_to_full_disk(c: Cluster) -> None:
@@ -28,6 +48,8 @@ async def append_to_full_disk(c: Cluster) -> None:
             await c.sleep(pause_ms)
             await two.send_append(TERM, last + 1, TERM)
         await c.sleep(200)
+        if last == 1:
+            await repeat_slowly(c, lambda: _send(two, TERM, last, entry))
         if last % 2 == 0:
             await c.disk.set(1, full=PLENTY)
             c.note("node 1's disk has free space again")
@@ -54,8 +76,8 @@ async def append_to_full_disk(c: Cluster) -> None:
       rule=DURABLE, about="term-kept", safety=True)
 async def disk_fills(c: Cluster) -> None:
     """The disk is full when an entry arrives, and heartbeats follow while the
-    write is in progress. In every second round, space becomes free. Then the
-    power fails."""
+    write is in progress. The first round lasts two minutes. In every second
+    round, space becomes free. Then the power fails."""
     with c.hint("await_store_sync can return DISK_FULL. The node may then "
                 "exit, reply with an error, or retry after a pause."):
         await append_to_full_disk(c)

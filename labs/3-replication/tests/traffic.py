@@ -12,10 +12,11 @@ from typing import Any, List
 from conclave import Cluster, Follower, follow
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave.language._load import check_ends_under_load
+from conclave.language._outages import Speed
 
 from .causes import test
-from .words import (LEADERS, READS, SLOW, guesses, sent_entries, stored,
-                    until_led)
+from .words import (LEADERS, READS, SLOW, guesses, others, sent_entries,
+                    stored, until_led)
 
 BUDGET = "labs/3-replication/README.md, The message budget"
 _ENTRY_HEAD_BYTES = 12
@@ -76,14 +77,17 @@ async def pipelines(c):
             observed=", ".join(one.text or one.outcome for one in made))
 
 
-@test("One slow follower does not delay commits", part="B", points=1,
+@test("A slow follower, or a past outage, does not delay commits",
+      part="B", points=1,
       nodes=3, config=SLOW, needs="commits", worlds=("sim",),
       rule="Raft paper, section 5.3 (an entry is committed when a majority has "
            "it)")
 async def one_is_slow(c):
     """Five commands are proposed one after another while one follower's sync
     takes 400 ms. Five more are proposed while that follower's messages take
-    300 ms each way."""
+    300 ms each way. Then each follower's replies are lost, each is down, and
+    the leader is repeatedly deposed and elected again. After each kind of
+    outage, commands must be about as fast as before."""
     lead, _ = await c.wait_for_leader()
     slow = next(node for node in c.ids if node != lead)
     usual_ms = await slowest_of_five(c, lead, "all nodes are fast")
@@ -104,6 +108,46 @@ async def one_is_slow(c):
     await c.link(slow, "*", delay_ms=300)
     await c.link("*", slow, delay_ms=300)
     await check_as_usual(f"node {slow}'s links are slow")
+    await c.heal()
+    await _check_speed_after_outages(c, lead)
+
+
+async def _check_speed_after_outages(c: Cluster, leader: int) -> None:
+    """Each outage ends more calls without a reply than fit into the window."""
+    calls = c.config["append_window"] + 1
+    speed = Speed(c, "a command",
+                  lambda turn: c.log.propose(leader, b"timed %d" % turn))
+    hint = ("Whatever becomes of a call, it must not count as in flight "
+            "forever. A peer that replies again must get new entries at once.")
+
+    async def propose_and_wait(wait_ms: int) -> None:
+        await c.log.propose(leader, b"at %d ms" % c.now_ms(), within_ms=20)
+        await c.sleep(wait_ms)
+
+    async def recovered_leader() -> int:
+        await c.sleep(4 * c.config["heartbeat_ms"])
+        made = await c.log.commit(b"recovered at %d ms" % c.now_ms())
+        await c.log.all_applied()
+        return made.node
+
+    await speed.measure()
+    for is_down in False, True:
+        for node in others(c, leader):
+            await (c.kill(node) if is_down else c.cut_one_way(node, leader))
+            for _ in range(calls):
+                await propose_and_wait(c.config["heartbeat_ms"])
+            await (c.start(node) if is_down else c.heal())
+            leader = await recovered_leader()
+        await speed.check(BUDGET, hint)
+    for _ in range(calls):
+        await c.partition(*([node] for node in c.ids))
+        await propose_and_wait(c.config["election_max_ms"] + 100)
+        await c.heal()
+        await c.cut(*others(c, leader))  # Only the longest log can win.
+        await c.sleep(c.config["heartbeat_ms"] + c.config["election_max_ms"])
+        leader, _ = await c.wait_for_leader()
+    leader = await recovered_leader()
+    await speed.check(BUDGET, hint)
 
 
 async def slowest_of_five(c: Any, lead: int, why: str) -> float:

@@ -18,6 +18,7 @@ from typing import Any, Awaitable, Callable, List, NamedTuple, Sequence
 from conclave import Cluster, Follower, RespError, follow, leads, power_cut
 from conclave.common.resp import encode_command
 from conclave.language._durations import check_prompt
+from conclave.language._outages import BUDGET_MS, GIVING_UP_HINT, outlast
 from conclave.language.client import describe, describe_reply
 from conclave.observed.key_history import subject_of
 
@@ -95,7 +96,7 @@ class Stalls:
         self.asks: List[Ask] = []
         self.tasks: List["asyncio.Future[Any]"] = []   # one for each ask
         self._is_stalled = False
-        self._deposed = asyncio.Event()
+        self._may_refuse = asyncio.Event()  # deposed, or stalled for long
         # Retries take turns, to avoid overload.
         self._retrying = asyncio.Lock()
         self._stored: List[Any] = []   # the log before the clients asked
@@ -136,6 +137,21 @@ class Stalls:
             await power_cut(c, *self.seats)
             await self.elect()
         await self.ask(stall)
+
+    async def never_ends(self, stall: str) -> None:
+        """The last stall of a test. A leader may refuse in the end."""
+        await self.begin(stall)
+        self._may_refuse.set()
+        await outlast(self.c, 0)
+        for ask, task in zip(self.asks, self.tasks):
+            if task.done() and task.result() is not _GAVE_UP:
+                self.c.check(
+                    word_of(task.result()) in _harm.TRY_AGAIN, node=1,
+                    expected=f"{ask.text()} gets an error or no reply as long "
+                             f"as {stall}", hint=GIVING_UP_HINT,
+                    observed="node 1 returned "
+                    + describe_reply(task.result()))
+            task.cancel()
 
     async def elect(self) -> None:
         """Node 1 wins a term; its followers answer, but store nothing."""
@@ -178,7 +194,7 @@ class Stalls:
         """Each packet comes from a client of its own. None is answered."""
         self.c.note(stall)
         self._is_stalled = True
-        self._deposed.clear()
+        self._may_refuse.clear()
         self._stored = list(max((seat.log for seat in self.seats), key=len))
         self.c.rng.shuffle(self.asks)
         self.tasks = [asyncio.ensure_future(self._reply_to(one))
@@ -200,9 +216,9 @@ class Stalls:
         async with self._retrying:
             for pause_ms in _harm.retry_pauses_ms(self.c):
                 with contextlib.suppress(asyncio.TimeoutError):
-                    await asyncio.wait_for(self._deposed.wait(),
+                    await asyncio.wait_for(self._may_refuse.wait(),
                                            pause_ms / 1000)
-                if self._deposed.is_set() or not all(
+                if self._may_refuse.is_set() or not all(
                         _harm.can_retry(words, reply)
                         for words in one.commands):
                     return _GAVE_UP
@@ -215,7 +231,8 @@ class Stalls:
         """Charges a leader's refusal as incidental, or returns False."""
         is_refused = word_of(reply) in _harm.TRY_AGAIN or \
             self._is_stalled and word_of(reply) == "NOSESSION"
-        if not (is_refused and self.c.spec.safety) or self._deposed.is_set():
+        if self._may_refuse.is_set() or not (
+                is_refused and self.c.spec.safety):
             return False
         self._check_truthful(one, reply, self.term)
         if word_of(reply) == "LOST":
@@ -227,7 +244,8 @@ class Stalls:
         client = await self.c.client(1)
         await client.send(b"".join(encode_command(*words)
                                    for words in one.commands))
-        replies = [await client.reply(3 * _LIMIT_S) for _ in one.commands]
+        replies = [await client.reply(BUDGET_MS / 1000)
+                   for _ in one.commands]
         client.close()
         self.c.note(f"{one.text()} -> {describe_reply(replies[-1])}")
         return replies[-1]
@@ -289,7 +307,7 @@ class Stalls:
         stores the no-ops of two other leaders, and learns of the first that it
         is committed. In every second turn that first one is what it hears."""
         self.c.note("the followers move to a higher term")
-        self._deposed.set()
+        self._may_refuse.set()
         led, log = self.term, list(self.seats[0].log)
         leaders = list(self.seats[:2])
         if self.turn % 2 == 0:

@@ -8,6 +8,7 @@ from typing import Any
 
 from conclave import Cluster, Method, Seat, sit, test
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language._outages import BUDGET_MS, check_stalled_disk
 
 from .words import (CALM, ENDS, LED, LONG_MS, NEAR_MS, PROMISE, PROMISE_MS,
                     TOLD, WATCH, granted, refused, until_ms)
@@ -337,7 +338,8 @@ async def durable_term(c):
     that term, and refuses two candidates during that time. Three times, a
     higher term arrives while the previous term is being synced. The power
     fails as soon as the second candidate has its reply. Finally a new term
-    arrives with an entry that does not fit on the disk."""
+    arrives with an entry that does not fit on the disk, and then one whose
+    sync never ends."""
     two, three = await sit(c, 2, 3)
     await c.sleep(LONG_MS)
     await c.disk.set(1, sync_us=300_000)
@@ -376,6 +378,17 @@ async def durable_term(c):
     await c.power_cut(1)
     await c.disk.set(1, full=1 << 30)
     await c.start(1)
+    two, three = await sit(c, 2, 3)
+
+    async def ask_during_promise() -> None:
+        await two.send_append(40)
+        await c.sleep(10)
+        await three.send(Method.REQUEST_VOTE, budget_ms=BUDGET_MS, term=50,
+                         candidate=3, last_log_index=0, last_log_term=0)
+
+    await check_stalled_disk(c, ask_during_promise,
+                             lambda reply: reply["term"] >= 40,
+                             "node 1 does not reply with the new term")
 
 
 @test("Promises are timed with the monotonic clock", part="A", points=2,

@@ -8,6 +8,7 @@ import asyncio
 from typing import Any
 
 from conclave import Clients, RespError, exploration, test
+from conclave.language._outages import Speed
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (ATOMIC, MAJORITY, Cell,
@@ -70,11 +71,14 @@ async def _gives(c: Any, kv: Any, node: int, wanted: bytes, *words: str
       points=2, nodes=5, worlds=("sim",), rule=MAJORITY)
 async def no_majority(c):
     """Three of five nodes are killed, so the other two must return errors. After
-    the three restart, all values must still be there. The test runs only in the
-    simulator, because each error takes five seconds."""
+    the three restart, all values must still be there, and requests must be as fast
+    as before. The test runs only in the simulator, because each error takes five
+    seconds."""
     kv = c.kv.client()
+    speed = Speed(c, "a SET", lambda turn: c.kv.client([1]).set("timed", str(turn)))
     for key in _KEYS:
         await kv.set(key, f"{key} of before")
+    await speed.measure()
     for node in (2, 3, 5):
         await c.kill(node)
     replies = await asyncio.gather(*(
@@ -88,6 +92,7 @@ async def no_majority(c):
     for node in c.ids:
         await _gives(c, kv, node, b"x of before", "GET", "x")
         await _gives(c, kv, node, b"z of before", "GET", "z")
+    await speed.check("labs/7-register/README.md, Part C")
 
 
 @test("A later read never returns an older value than an earlier read",

@@ -14,7 +14,7 @@ from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NO_COPY,
                     REFUSED, REPLICA, TOLD, TRIES, UNIQUE, Asked, Cell,
                     Replica, Stamp, check_copy, one_differs, overtaken,
-                    replicas, shown, stamp_of)
+                    replicas, said, shown, stamp_of)
 
 
 @test("A Set's counter is higher than every counter that phase 1 saw", part="B",
@@ -50,7 +50,8 @@ async def above_all(c):
       config={"store_sync_ms": 50}, rule=MAJORITY)
 async def majority(c):
     """Two of the three peers do not reply to LocalWrite, and then one of those
-    two replies. This is repeated with LocalRead. Node 1 loses power as soon as
+    two replies. This is repeated with LocalRead. In the simulator, they first
+    stay silent until the request fails. Node 1 loses power as soon as
     the client has a reply that depended on node 1's own copy. Finally, node 1
     receives a newer value during a Set and before a Get. In this last part,
     only node 1's disk is slow."""
@@ -59,8 +60,15 @@ async def majority(c):
                                   (LOCAL_READ, ("GET", "x"), b"1")):
         three.holds.add(method)
         four.holds.add(method)
+        if c.proxy.name == "sim":
+            reply = await Asked(c, *words).reply()
+            c.check(reply in ("CLUSTERDOWN", "LOST"), node=1,
+                    expected=f"{' '.join(words)} fails, because at most two of "
+                             f"four nodes reply to {method.name}",
+                    observed=f"node 1 returned {said(reply)}")
+        count = len(two.requests(method))
         asked = Asked(c, *words)
-        await c.until(lambda: two.requests(method) or asked.is_answered,
+        await c.until(lambda: two.requests(method)[count:] or asked.is_answered,
                       what="node 2 receives a request")
         await asked.waits(f"at most two of four nodes have replied to {method.name}")
         await three.release()

@@ -8,7 +8,9 @@ from __future__ import annotations
 import asyncio
 
 from conclave import power_cut, test
+from conclave.language._outages import BUDGET_MS, check_stalled_disk
 
+from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (NEWER, REPLICA, SLOW_DISK, SYNC_MS, Cell, check_copy,
                     replicas)
 
@@ -89,7 +91,7 @@ async def survives(c):
 async def late_waits(c):
     """An older value arrives while the newer one is being written to a slow disk.
     The power fails as soon as the older write is acknowledged. This is repeated
-    with a duplicate of the newer write."""
+    with a duplicate of the newer write. Finally, a sync never ends."""
     two, = await replicas(c, 2)
     await two.write("x", 2, 7, b"oldest")
     for newer, late in ((5, 3), (9, 9)):
@@ -104,6 +106,13 @@ async def late_waits(c):
                 hint="Sync even if the write changed nothing. The newer value "
                      "may be only in memory, and after a power failure the "
                      "node would have neither value.")
+    await check_stalled_disk(c, lambda: _send_last_write(two), lambda _: True,
+                             "node 1 does not acknowledge the write")
+
+
+async def _send_last_write(seat):
+    await seat.send(LOCAL_WRITE, budget_ms=BUDGET_MS, key=b"x", counter=99,
+                    writer=7, value=b"last")
 
 
 async def writes_on(c, seat, counter):
@@ -122,7 +131,7 @@ async def shown_stays(c):
     """LocalRead arrives while a value is being written to a slow disk, and
     more values arrive while LocalRead waits. The power fails as soon as
     LocalRead replies. In the last round, another register's value has just
-    become durable."""
+    become durable. Finally, a sync never ends."""
     two, = await replicas(c, 2)
     for turn in range(4):
         if turn == 3:
@@ -144,3 +153,12 @@ async def shown_stays(c):
                      "its write-back if a majority agrees. If that majority's "
                      "copies are then lost, the next Get returns an older "
                      "value.")
+
+    async def write_and_read():
+        await _send_last_write(two)
+        await c.sleep(10)
+        await two.send(LOCAL_READ, budget_ms=BUDGET_MS, key=b"x")
+
+    await check_stalled_disk(c, write_and_read,
+                             lambda reply: reply.get("counter") == 99,
+                             "LocalRead does not return the new value")

@@ -11,6 +11,7 @@ import asyncio
 from typing import Any, Sequence
 
 from conclave import Clients, coroutines, exploration, test
+from conclave.language._outages import Speed
 
 from .causes import explained, not_accused
 from .words import (HELD, JOINING, ONCE, Member, others, says, until_group,
@@ -181,8 +182,10 @@ async def fast_restart(c):
 async def wrong_suspicion(c):
     """Each server in turn is paused, and later partitioned, each time for long
     enough to be suspected. After the clients stop, their requests must leave
-    no coroutines behind."""
+    no coroutines behind, and requests must be as fast as before."""
     await until_group(c, 3)
+    speed = Speed(c, "an INCR", lambda _: c.cmd(1, "INCR", "timed"))
+    await speed.measure()
     before = [await coroutines(c, node) for node in c.ids]
     clients = Clients(c, 2, does=WORDS)
     once = Clients(c, 2, sessions=True, does=WORDS)
@@ -199,6 +202,8 @@ async def wrong_suspicion(c):
     await once.stop()
     # Heartbeats that were lost may be waited for as long as a stage likes.
     await nothing_left(c, before, clients.done + once.done, limit_s=15)
+    await until_group(c, 3)
+    await speed.check("labs/8-failover/README.md, Part C")
 
 
 @exploration("Histories stay linearizable under random faults and suspicions",

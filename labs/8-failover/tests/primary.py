@@ -7,8 +7,9 @@ from typing import Any, List
 
 from conclave import RespError, test
 from conclave.language._load import check_ends_under_load
+from conclave.language._outages import BUDGET_MS, check_no_promise, outlast
 
-from .messages import Method, View
+from .messages import Method, View, command
 from .words import (CALM, HELD, JOINING, LEAVING, Member, Place, Request,
                     lead, until_known, view_in)
 
@@ -16,7 +17,17 @@ THREE, FOUR = Member(3, 1), Member(4, 1)
 LONG_MS = 300   # longer than an answer takes that waits for nobody
 
 
-async def outlast(c: Any) -> None:
+async def check_held_back(c: Any, seat: Place, why: str, rule: str = HELD) -> None:
+    """A request without a deadline to speak of gets no reply for minutes."""
+    async def send() -> None:
+        await seat.send(Method.EXECUTE, budget_ms=BUDGET_MS, client=99, sequence=1,
+                        command=command("SET", "held", "back"))
+
+    await check_no_promise(c, send, lambda reply: "answer" in reply, node=2, rule=rule,
+                           expected=f"node 2 does not answer the request: {why}")
+
+
+async def _outlast_calls(c: Any) -> None:
     """Sleeps for longer than a call may wait, where that costs nothing."""
     await c.sleep(4_500 if c.proxy.name == "sim" else LONG_MS)
 
@@ -45,7 +56,8 @@ async def comes_again(c, first, *words):
       points=1, nodes=4, peers=[1, 3, 4], config=CALM, rule=HELD)
 async def held_back(c):
     """Node 3 acknowledges an update, but node 4 does not yet. Meanwhile, the client
-    retries. Then a second client sends a request while an update is in flight."""
+    retries. Then a second client sends a request while an update is in flight.
+    In the simulator, node 4 finally acknowledges nothing for minutes."""
     three, four = await places(c, 3, 4)
     await lead(c, three, four)
     three.holding = four.holding = True
@@ -89,6 +101,8 @@ async def held_back(c):
     c.check(replies == [8, 1], expected="the two requests then return the "
                                         "values 8 and 1",
             observed=repr(replies))
+    four.holding = True
+    await check_held_back(c, three, "node 4 does not have the update")
 
 
 @test("Acknowledgments from an earlier view do not count in a later one", part="C",
@@ -172,14 +186,20 @@ async def shared(c):
              "covers. Later requests must not restart the timer.")
 
 
-async def join_slowly(c: Any, monitor: Any, one: Place) -> None:
+async def join_slowly(c: Any, monitor: Any, one: Place, takes_long: bool = False
+                      ) -> None:
     """It asks to be let in, and is slow to take the state."""
     one.holding = True
     seen, asked = len(one.updates), monitor.asked_to(True, one.me)
     joins = asyncio.ensure_future(one.join(monitor))
     await c.until(lambda: len(one.updates) > seen, rule=JOINING,
                   what=f"{one.me} receives the state")
-    await c.sleep(LONG_MS)
+    if takes_long:
+        joins.cancel()
+        await outlast(c, LONG_MS)
+        joins = asyncio.ensure_future(one.join(monitor))
+    else:
+        await c.sleep(LONG_MS)
     c.check(monitor.asked_to(True, one.me) == asked, node=2, rule=JOINING,
             expected=f"the primary does not ask the monitor to add {one.me} before "
             "that server acknowledges the state",
@@ -197,7 +217,7 @@ async def state_first(c):
     """Node 3 asks to join and is slow to accept the state. The monitor then
     adds node 3, but the monitor's reply is lost, and node 3 is silent for a
     while. Later, node 3 is removed, restarts and asks to join again, with no
-    writes in between."""
+    writes in between. In the simulator, it now needs a minute for the state."""
     (three,) = await places(c, 3)
     three.me = Member(3, 2)
     monitor = await lead(c)
@@ -209,7 +229,7 @@ async def state_first(c):
     one = await Request(c).begin("INCRBY", "x", 7)
     await c.until(lambda: len(three.updates) > seen, rule=JOINING,
                   what="node 3 also receives the next update")
-    await outlast(c)
+    await _outlast_calls(c)
     one.check_waits("node 3 may be a member and does not have the update",
                     rule=JOINING,
                     hint="Look at the code that releases replies. It "
@@ -231,7 +251,7 @@ async def state_first(c):
     await monitor.tell(monitor.view)
     three.me = Member(3, 3)
     await c.sleep(1000)   # the calls whose answers were lost have ended
-    await join_slowly(c, monitor, three)
+    await join_slowly(c, monitor, three, takes_long=True)
 
 
 async def far_view(monitor: Any, *members: Member) -> None:
@@ -297,7 +317,8 @@ async def removal_last(c):
     """Node 3 falls silent, and node 2 asks the monitor to remove node 3. The
     monitor is slow, and reports the new view only in its reply to that
     request. Then, in the simulator, node 2 joins other groups, each time at a
-    different position in the view, and other members die."""
+    different position in the view, and other members die. Finally, the monitor
+    removes no dead backup for minutes."""
     three, *rest = await places(c, 3, 4, 5)
     monitor = await lead(c, three)
     monitor.idle = True
@@ -305,7 +326,7 @@ async def removal_last(c):
     one = await Request(c).begin("INCRBY", "x", 7)
     await c.until(lambda: monitor.asked_to(False, THREE), rule=LEAVING,
                   what="node 2 asks the monitor to remove node 3")
-    await outlast(c)
+    await _outlast_calls(c)
     one.check_waits("node 3 is still a member", rule=LEAVING)
     monitor.idle, monitor.is_brief, monitor.is_mute = False, True, True
     await c.until(lambda: one.done, rule="labs/8-failover/view.h, await_view_change: "
@@ -323,3 +344,9 @@ async def removal_last(c):
         three.begin()
         await asks_to_join(c, monitor, *rest)
         await accuses(c, monitor, [three, *rest])
+        await far_view(monitor, Member(2, 1), three.me, rest[0].me)
+        await c.sleep(1000)
+        three.end()
+        for mute in monitor, rest[1]:
+            mute.end()
+        await check_held_back(c, rest[0], "node 3 is still a member", LEAVING)

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, FrozenSet, List, Optional, Sequence
 
 from conclave import Failure, Follower, Method, RespError, follow, leads
+from conclave.language._outages import BUDGET_MS
 
 from conclave_lab_5_kv.words import word_of
 
@@ -165,7 +166,7 @@ class Change:
         self.c = c
         self.words = " ".join(map(str, words))
         self.task = asyncio.ensure_future(c.cmd(1, "MEMBER", *words,
-                                                timeout_s=50))
+                                                timeout_s=BUDGET_MS / 1000))
 
     async def waits(self, why: str, rule: str, limit_s: float = 0.6) -> None:
         """It has no answer for a while."""
