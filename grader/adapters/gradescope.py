@@ -6,6 +6,7 @@ https://gradescope-autograders.readthedocs.io/en/latest/specs/
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any, Dict, List
 
 from . import common
@@ -21,13 +22,16 @@ def results(view: View) -> Dict[str, Any]:
     then without details. Until all entries are seen, no student sees a total: so
     what the staff alone may read is no entry, but printed (drive.py)."""
     tests = [_entry(test, "visible") for test in common.rows_of(view)]
+    output = common.opening(replace(view, published=None))
     if view.published:
         tests += _published_entries(view, view.published)
+        output = (f"{common.public_total(view)} The published grade adds the hidden "
+                  f"ones.\n\n{output}").strip()
     for number, test in enumerate(tests, 1):
         test["number"] = str(number)
     return {"score": common.total(view.published or view)[0],
             "execution_time": round(view.result["seconds"], 3),
-            "output": common.opening(view), "output_format": "text",
+            "output": output, "output_format": "text",
             "visibility": "visible", "stdout_visibility": "hidden",
             "extra_data": common.facts(view), "tests": tests}
 

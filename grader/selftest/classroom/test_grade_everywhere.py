@@ -42,6 +42,13 @@ class Unpublished(Results):
                 self.assertEqual(page.pop("score"), lab["score"])
                 self.assertEqual(sum(row["score"] for row in rows),
                                  lab["score"])
+                alone = scored(public)
+                for text in (page["output"], convert.FORMS["autolab"](view),
+                             convert.FORMS["prairielearn"](view)):
+                    self.assertEqual("published grade" in text,
+                                     text is page["output"])
+                    self.assertIn(f"give {alone['score']} of "
+                                  f"{alone['max_score']} points", text)
                 seen.add(repr([
                     page, len(rows), convert.FORMS["autolab"](view),
                     convert.FORMS["prairielearn"](view),
