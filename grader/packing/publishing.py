@@ -58,8 +58,8 @@ def _closes(plan: CourseFile, section: Assignment
     last, late = found
     days = late.closed_after_days
     if late.percent_a_day and late.most_percent == 100:
-        days = min(days,
-                   math.ceil(100 / late.percent_a_day) - 1 + late.free_days)
+        days = min(days, math.ceil(100 / late.percent_a_day) - 1
+                   + late.usable_free_days)
     if days > _NEVER_DAYS:
         return None
     return last + max(

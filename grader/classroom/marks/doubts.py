@@ -9,13 +9,13 @@ import re
 from typing import Collection, Dict, Iterable, Iterator, List, Tuple
 
 from conclave.common import times
-from conclave.course.course_file import CourseFile
+from conclave.course.course_file import Assignment, CourseFile
 
 from ..common.notice import about, notice
 from ..common.trouble import Trouble
 from ..results.store import Graded
 from ..roster import identity, people
-from . import lateness
+from . import lateness, omitted_keys
 from .lateness import Late
 
 # Zones that never change their clocks, but are named like places that do.
@@ -23,8 +23,12 @@ from .lateness import Late
 _FIXED_ZONE = re.compile(r"EST|MST|GMT|Greenwich|Etc/GMT[+-](?!12\b)[1-9]\d?")
 
 
-def about_policy(late: Late) -> List[str]:
-    where = late.where.partition(": [lab ")[0]  # all labs share most settings
+def about_policy(late: Late, plan: CourseFile) -> List[str]:
+    """The labs that only use [late] share one warning."""
+    own = [_where(plan, title) for title, section in plan.sections.items()
+           if section.late]
+    where = late.where if late.where in own else \
+        late.where.partition(": [lab ")[0]
     return about(where, (*_about_times(late), *_about_numbers(late)))
 
 
@@ -63,14 +67,16 @@ def _about_numbers(late: Late) -> Iterator[str]:
         yield notice(
             "low-limit", "most_percent limits the whole penalty to {:g} "
             "percent, which is less than percent_a_day", late.most_percent)
-    if not late.percent_a_day and (late.free_days or late.most_percent < 100):
+    if not late.percent_a_day and late.most_free_days and (
+            late.free_days or late.most_percent < 100):
         yield notice(
             "no-penalty", "late days cost nothing, because percent_a_day is "
             "not set")
-    if late.closed_after_days < late.free_days:
+    if late.closed_after_days < late.usable_free_days:
         yield notice(
             "closes-early", "submissions score 0 after {:g} days, even with "
-            "{:g} free_days left", late.closed_after_days, late.free_days)
+            "{:g} free_days left", late.closed_after_days,
+            late.usable_free_days)
     if late.grace_minutes >= 24 * 60:
         yield notice(
             "long-grace", "grace_minutes is {:g} hours",
@@ -125,6 +131,10 @@ def about_sections(plan: CourseFile, titles: Collection[str]) -> List[str]:
         "are used in the order of the sections", late.where)
         for (_, before), (name, late) in zip(policies, policies[1:])
         if name in titles and late.free_days and late.due < before.due]
+    for name, lab in chosen.items():
+        found += about(_where(plan, name), (
+            *_about_own_free_days(plan, lab),
+            *omitted_keys.warnings(plan, lab)))
     directories = [lab.results.resolve() for lab in plan.sections.values()]
     return found + [
         notice(
@@ -132,6 +142,21 @@ def about_sections(plan: CourseFile, titles: Collection[str]) -> List[str]:
             "directory, so grading one replaces the other", _where(plan, name))
         for name, lab in chosen.items()
         if directories.count(lab.results.resolve()) > 1]
+
+
+def _about_own_free_days(plan: CourseFile, section: Assignment
+                         ) -> Iterator[str]:
+    """A lab's free_days that does not raise the term's was probably meant for
+    that lab alone."""
+    own = section.late.get("free_days")
+    before = [plan.late_of(other).get("free_days", 0)
+              for other in plan.sections_before(section)]
+    if own and own <= max(before, default=0) \
+            and own != plan.late.get("free_days"):
+        yield notice(
+            "own-free-days", "free_days = {0:g} includes the slip days used "
+            "at earlier deadlines; to limit only this deadline, write "
+            "most_free_days = {0:g}", own)
 
 
 def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
@@ -152,7 +177,7 @@ def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
                 {"name": one.name, "ids": [*one.ids, one.number]})
                 for one in (*roster.people, *former)])
     for late in _policies(plan).values():
-        found += about_policy(late)
+        found += about_policy(late, plan)
         found += [f"{late.where}: {student}: {text}"
                   for student, when in late.extensions.items() for text in
                   lateness.odd_extension(times.latest(when, late.zone), late)]

@@ -16,6 +16,7 @@ from conclave.submissions import older
 from conclave.submissions.build import build_word
 
 from ..grading.grading import ROOT
+from . import omitted_keys
 
 
 def warnings(plan: CourseFile, courses: Sequence[Course],
@@ -29,6 +30,7 @@ def warnings(plan: CourseFile, courses: Sequence[Course],
             plan, defined.get(course.lab.name, course), course)
         found += _removed_points(plan, defined.get(course.lab.name, course))
         found += _hidden_without_part(plan, course)
+        found += omitted_keys.dropped_later(plan, course)
         found += [line.removeprefix("warning: ") for line in own_labs.warnings(
             course.lab, [test.name for test in course.tests if test.own_labs],
             lacking)]

@@ -137,7 +137,7 @@ class Term:
             inputs.lines.append(f"{missing[0]} was not found, so earlier slip "
                                 "days count as in the last report")
         inputs.sources.slip_days = {"earlier": names, "used": late.used}
-        warnings += doubts.about_policy(late) + more
+        warnings += doubts.about_policy(late, inputs.plan) + more
         return late
 
 

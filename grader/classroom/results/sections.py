@@ -13,6 +13,7 @@ from typing import List, Set, Tuple
 from conclave.common.failure import GraderError
 from conclave.course import discover, frozen_tests, syllabus
 from conclave.course.course_file import Assignment, BadCourse, CourseFile
+from conclave.course.course_keys import LateKeys, keys_of
 
 from ..common.notice import notice
 from ..common.trouble import Trouble
@@ -79,7 +80,8 @@ def _as_graded(results: pathlib.Path, graded: store.Graded, plan: CourseFile,
         "deadline, so these grades keep their deadline, {}. Give them their "
         "own section, such as [lab {}.first], or grade the class again",
         named.title, applied["due"], named.name))
-    return replace(named, due=applied["due"],
+    late = {key: applied[key] for key in keys_of(LateKeys) if key in applied}
+    return replace(named, due=applied["due"], late=late,
                    extensions=applied.get("extensions", {}))
 
 

@@ -13,11 +13,12 @@ import enum
 import math
 import pathlib
 from dataclasses import dataclass
-from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple, Union
 
 from .key_types import (DATES, GRADE, GUIDANCE_LEVELS, NAMES, NUMBER, PATH,
-                        PERCENT, POINTS, SOLUTIONS, SWITCH, TEAMS, TEXT, TITLE,
-                        WHOLE_PERCENT, Teams, Type, choice)
+                        PERCENT, POINTS, SOLUTIONS, SWITCH, SWITCH_OR_PATH,
+                        TEAMS, TEXT, TITLE, WHOLE_PERCENT, Teams, Type,
+                        choice)
 from .spec import SAFETY_PERCENT
 
 
@@ -114,6 +115,10 @@ class CourseKeys(SharedKeys):
         SWITCH, True, STUDENTS,
         "`off` removes the hints, but not the recipes, from `make learn` and "
         "the students' package")
+    assistant_policy: Union[bool, pathlib.Path] = key(
+        SWITCH_OR_PATH, False, STAFF,
+        "`on`, or a file with your own text, gives the students' package a "
+        "[policy for coding assistants](handing-out.md#coding-assistants)")
     solutions: Mapping[str, str] = key(
         SOLUTIONS, {}, STUDENTS,
         "Labs whose solution [is in the students' package]"
@@ -129,7 +134,7 @@ class CourseKeys(SharedKeys):
 
 @dataclass(frozen=True)
 class LateKeys:
-    """In [late], and in late.json."""
+    """In [late], in [lab NAME], which overrides [late], and in late.json."""
 
     grace_minutes: float = key(
         NUMBER, 0.0, STUDENTS, "The delay without a penalty")
@@ -139,9 +144,15 @@ class LateKeys:
         "a percentage of the points earned")
     most_percent: float = key(PERCENT, 100.0, STUDENTS, "The maximum penalty")
     closed_after_days: float = key(
-        NUMBER, math.inf, STUDENTS, "Later submissions score 0")
+        NUMBER, math.inf, STUDENTS,
+        "Later submissions score 0; `0` forbids late work")
     free_days: float = key(
-        NUMBER, 0.0, STUDENTS, "Slip days per student and term")
+        NUMBER, 0.0, STUDENTS,
+        "Slip days per student and term. Those used at earlier deadlines "
+        "count, even if a lab's section sets this key.")
+    most_free_days: float = key(
+        NUMBER, math.inf, STUDENTS,
+        "The most slip days that a student may use at one deadline")
 
 
 @dataclass(frozen=True)

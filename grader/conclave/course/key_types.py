@@ -61,6 +61,11 @@ def _switch(text: str, _: Context) -> bool:
     return found
 
 
+def _switch_or_path(text: str, context: Context) -> Any:
+    is_switch = text.lower() in configparser.ConfigParser.BOOLEAN_STATES
+    return (SWITCH if is_switch else PATH).read(text, context)
+
+
 def _number(text: str, _: Context) -> float:
     if not re.fullmatch(r"[0-9]{1,9}(\.[0-9]+)?", text):
         raise ValueError(f"expected a number such as 10 or 2.5, not '{text}'")
@@ -151,6 +156,9 @@ TEXT = Type(lambda text, _: text, _quoted)
 TITLE = Type(lambda text, _: escaped(text), _quoted)
 PATH = Type(lambda text, context: context.base / os.path.expanduser(text))
 SWITCH = Type(_switch, lambda value: "on" if value else "off")
+SWITCH_OR_PATH = Type(
+    _switch_or_path,
+    lambda value: (SWITCH if isinstance(value, bool) else PATH).write(value))
 NUMBER = Type(_number, _decimal)
 PERCENT = Type(lambda text, context: _number(text.rstrip("% "), context),
                _decimal)

@@ -3,9 +3,11 @@ and a later one never changes an earlier one's grades."""
 
 import itertools
 import os
+import re
 import shutil
 
 from conclave.course import course_file, discover, syllabus
+from classroom.marks import doubts, lab_doubts
 from classroom.results import store
 from instant_class import InstantClass
 from packing import course, publishing
@@ -93,6 +95,28 @@ class Grading(WithDeadlines):
         self.grade("election", 4)
         self.assertEqual(self.finals_in("election-results"), ["10", "10"])
 
+    def test_an_omitted_key_that_can_cost_the_points_is_a_warning(self):
+        """Each case has the first and the last section's keys."""
+        head = "[lab election.a]\ndue = 2025-03-01\n"
+        for first, last, day, cause in (
+                ("", "partners = ann, bob", 1, "ann + bob"),
+                ("partners = ann, bob", "partners = ann, cem", 1, "ann + cem"),
+                ("partners = bob, Ann", "partners = ann, bob", 1, ""),
+                ("partners =", "partners = ann, bob", 1, ""),
+                ("", "safety_percent = off", 1, "`safety_percent` of"),
+                ("safety_percent = 15", "safety_percent = off", 1, ""),
+                ("", "closed_after_days = 9", 8, "ann submitted too late"),
+                ("", "closed_after_days = 9", 3, ""),
+                ("closed_after_days = 5", "closed_after_days = 9", 8, ""),
+                ("", "extensions = bob: 2025-03-12", 8, "bob submitted too")):
+            with self.subTest(first=first, last=last):
+                shutil.rmtree("election.a-results", ignore_errors=True)
+                self.course(f"{head}{first}\n[lab election]\n{LAST}{last}")
+                found = re.findall(r"(?m)^warning: .*\[lab election\].*",
+                                   self.grade("2.a", day))
+                self.assertEqual(bool(found), bool(cause), found)
+                self.assertIn(cause, "".join(found))
+
     def test_a_command_must_name_one_deadline(self):
         self.course(f"[lab 2.a]\n{FIRST}[lab 2.b]\n{LAST}")
         for title in "election", "election.c":
@@ -132,6 +156,38 @@ class Planning(WithDeadlines):
         for text in (page, course.due(plan, whole),
                      "".join(course.describe(plan, [whole], sections))):
             self.assertRegex(text, "(?s)A.*2025-03-01.*B.*2025-03-10")
+
+    def test_students_and_staff_see_each_deadlines_late_policy(self):
+        plan = self.course(f"[lab election.a]\n{FIRST}free_days = 3\n"
+                           f"most_free_days = 2\n[lab election]\n{LAST}"
+                           "closed_after_days = 0\n")
+        packed = course.files(plan, self.courses)["course.ini"].content
+        plan = course_file.read(self.write("copy.ini", packed.decode()), ROOT)
+        sections = course.by_deadline(ROOT, plan, self.courses, hidden=False)
+        whole = sections["election"]
+        page = course.with_notice(Entry(b"# Lab\n"), plan, whole, whole,
+                                  sections).content.decode()
+        self.assertRegex(page, "03-01.*10%.*: 3, of which you may use 2.*\n"
+                               ".*03-10.* Late work gets no points")
+        self.assertRegex(
+            "".join(course.describe(plan, [whole], sections)),
+            "03-01.*most_free_days 2.*03-10.*closed_after_days 0")
+        self.assertEqual(doubts.about_course(plan), [])
+
+    def test_a_test_that_only_the_last_deadline_drops_gets_a_warning(self):
+        for drop, count in ("one_vote_*", 1), ("A", 0):
+            plan, _ = self.course(f"{BOTH}drop = {drop}").select(["2.a"])
+            graded = syllabus.apply(plan, self.courses)[-1:]
+            self.assertEqual(
+                len(lab_doubts.warnings(plan, self.courses, graded, [])),
+                count)
+
+    def test_free_days_that_were_meant_for_one_lab_get_a_warning(self):
+        for days, count in (2, 1), (0, 0), (4, 0):
+            plan = self.course(f"[lab rpc]\ndue = 2025-02-01\nfree_days = 3\n"
+                               f"[lab election]\n{LAST}free_days = {days}")
+            self.assertEqual(
+                len(doubts.about_sections(plan, ["election"])), count)
 
     def test_the_lab_closes_with_its_last_extension(self):
         plan = self.course(BOTH.replace("03-05", "03-20"))

@@ -66,6 +66,16 @@ class Term(Results):
         self.assertEqual(marks["fay"].final, 2)  # in the zone of the due date
         self.assertIn("flags the submission as late", marks["gil"].notices[0])
 
+    def test_only_a_flag_before_the_deadline_needs_review(self):
+        for name, time in ("fay", "12:10"), ("gil", "11:50"):
+            self.put(name, [one_lab("rpc", [one_test("rpc/a", 4, 4)])],
+                     when=f"2026-10-01T{time}:00", late=True)
+        self.write("late.json", {"due": "2026-10-01T12:00:00+02:00",
+                                 "grace_minutes": 15, "percent_a_day": 50})
+        marks = self.marks()
+        self.assertEqual([(marks[name].final, len(marks[name].notices))
+                          for name in ("fay", "gil")], [(4, 0), (4, 1)])
+
     def test_partners_have_one_result_and_two_marks(self):
         self.write("overrides.json", [
             {"student": "cem", "with": "bob", "reason": "Partners"},

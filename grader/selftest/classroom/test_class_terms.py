@@ -43,7 +43,7 @@ class Terms(InstantClass):
     def test_a_grade_follows_the_guide_or_its_change_is_named(self):
         run_terms(self, SlipperyTerm, "24", 1, {
             "wrong grades", "unrequested falls", "earlier attempts",
-            "running extensions", "held grades"})
+            "running extensions", "held grades", "limited slip days"})
 
 
 @unittest.skipUnless(shutil.which("git"), "needs git")

@@ -72,7 +72,9 @@ class Calendar(WithCalendar):
                         ("percent_a_day", ("", 30, 50, 100)),
                         ("most_percent", ("", 50)), ("free_days", ("", 3)),
                         ("grace_minutes", ("", 15))))
-                + "[lab rpc]\ndue = 2027-03-24\nextensions = bob: 2027-03-26")
+                + "[lab rpc]\ndue = 2027-03-24\nextensions = bob: 2027-03-26"
+                + rng.choice(("", "\nmost_free_days = 1",
+                              "\nclosed_after_days = 1")))
             late = lateness.parse_late(plan.late_policy("rpc"), "")
             closes = publishing.closes(plan, "rpc")
             last = closes or late.due + 900 * lateness.DAY

@@ -23,11 +23,18 @@ LABS = ("rpc", "election", "replication")
 NAMES = ("ann", "bob", "cem", "dee")
 POINTS = ("a/q.csv", "b/q.csv", "interview.csv")
 OVERRIDES = ("a/decided.json", "b/decided.json", "week3.json")
+OWN_LATE = {"grace_minutes": (150,), "percent_a_day": (0, 50),
+            "most_percent": (30, 100), "closed_after_days": (0, 1, 6),
+            "free_days": (0, 4), "most_free_days": (0, 1, 2)}
 
 
 def time(lab, hours):
     return (datetime.datetime(2027, 1 + LABS.index(lab), 4, 12)
             + datetime.timedelta(hours=hours)).isoformat(" ", "minutes")
+
+
+def keys(values):
+    return "".join(f"{key} = {value}\n" for key, value in values.items())
 
 
 class Term:
@@ -39,8 +46,15 @@ class Term:
         self.facts = model.Facts(
             list(NAMES[:rng.randint(2, 4)]),
             {name: model.Lab() for name in LABS[:rng.choice((2, 2, 3))]},
-            rng.choice((10, 25)), rng.choice((50, 100)), rng.randint(0, 3),
-            rng.randint(3, 5))
+            {"percent_a_day": rng.choice((10, 25)),
+             "most_percent": rng.choice((50, 100)),
+             "free_days": rng.randint(0, 3),
+             "closed_after_days": rng.randint(3, 5)})
+        for lab in self.facts.labs.values():
+            for key in rng.sample(list(OWN_LATE), rng.choice((0, 1, 2, 3))):
+                lab.late[key] = rng.choice(OWN_LATE[key])
+        if rng.random() < 0.3:
+            self.facts.late["most_free_days"] = 1
         self.in_force = {name: set() for name in self.facts.labs}
         self.texts, self.log, self.posted_ex = {}, [], set()
         self.downloads, self.dropped = {}, set()
@@ -209,12 +223,11 @@ class Term:
             "[course]\nname = C\nzone = UTC\nroster = roster.csv",
             "secret = secret",
             f"partners = {', '.join(facts.team)}\n[late]",
-            *(f"{key} = {getattr(facts, key)}" for key in (
-                "percent_a_day", "most_percent", "free_days",
-                "closed_after_days")),
-            *(f"[lab {name}]\ndue = {time(name, 0)}\nextensions =" + "".join(
-                f"\n  {who}: {when}" for who, when in extensions[name].items())
-              for name in facts.labs)]))
+            keys(facts.late),
+            *(f"[lab {name}]\ndue = {time(name, 0)}\n{keys(lab.late)}"
+              "extensions =" + "".join(f"\n  {who}: {when}" for who, when
+                                       in extensions[name].items())
+              for name, lab in facts.labs.items())]))
 
     def command(self, *words):
         """The exit status, which must show any warning, and the output."""
@@ -405,6 +418,7 @@ class Term:
                     "EX" if grade == EXCUSED or student in
                     self.facts.labs[name].canvas_ex else final)
             self.counts["running extensions"] += "so far" in row["why"]
+            self.counts["limited slip days"] += "allows" in row["steps"]
             self.counts["held grades"] += "held back" in row["why"]
             shown = store.read_json(folder / "for-student/result.json")
             if is_number and shown["labs"]:

@@ -6,6 +6,7 @@ points, overrides and late entries remember which file holds them.
 
 import math
 from dataclasses import dataclass, field
+from types import SimpleNamespace
 
 PENDING, EXCUSED, HELD = "pending", "excused", "held"
 TESTS, MANUAL = 10, {"Questions": 20, "Interview": 10}  # their maxima
@@ -20,16 +21,14 @@ class Lab:
     overrides: dict = field(default_factory=dict)  # (student, kind): (x, file)
     canvas_ex: set = field(default_factory=set)
     now: float = math.inf  # hours after the deadline
+    late: dict = field(default_factory=dict)  # the section's own late keys
 
 
 @dataclass
 class Facts:
     students: list
     labs: dict
-    percent_a_day: int
-    most_percent: int
-    free_days: int
-    closed_after_days: int
+    late: dict  # the keys of [late]
     team: tuple = ()
 
 
@@ -37,14 +36,24 @@ def column_of(file):
     return "Interview" if "interview" in file else "Questions"
 
 
+def policy_of(facts, lab):
+    return SimpleNamespace(**{"grace_minutes": 0, "most_free_days": math.inf,
+                              **facts.late, **lab.late})
+
+
+def days_late(policy, hours, extension=0):
+    hours -= 24 * extension
+    return math.ceil(hours / 24) if 60 * hours > policy.grace_minutes else 0
+
+
 def grades(facts):
     """(lab, student): (points, maximum), PENDING or EXCUSED."""
     found = {}
     for student in facts.students:
-        left = facts.free_days
+        spent = 0
         for name, lab in facts.labs.items():
-            found[name, student], used = _grade(facts, lab, student, left)
-            left -= used
+            found[name, student], used = _grade(facts, lab, student, spent)
+            spent += used
             if (student, HELD) in lab.overrides:
                 found[name, student] = PENDING
     return found
@@ -57,10 +66,13 @@ def author_of(facts, lab, student):
 
 def attempt_of(facts, lab, author):
     """The work that counts. Work after closing erases no graded work."""
+    policy = policy_of(facts, lab)
+    free = min(policy.free_days, policy.most_free_days)
+
     def is_open(work):
-        days = math.ceil(work[1] / 24) - lab.extensions.get(author, (0,))[0]
-        return days <= facts.closed_after_days and 100 > min(
-            facts.most_percent, facts.percent_a_day * (days - facts.free_days))
+        days = days_late(policy, work[1], lab.extensions.get(author, (0,))[0])
+        return days <= policy.closed_after_days and 100 > min(
+            policy.most_percent, policy.percent_a_day * (days - free))
 
     last = lab.work.get(author, (0, 0))
     return last if is_open(last) else max(
@@ -68,7 +80,7 @@ def attempt_of(facts, lab, author):
         key=lambda work: work[1], default=last)
 
 
-def _grade(facts, lab, student, left):
+def _grade(facts, lab, student, spent):
     """The grade, and the slip days that it uses."""
     author = author_of(facts, lab, student)
     score, hours = attempt_of(facts, lab, author)
@@ -87,12 +99,14 @@ def _grade(facts, lab, student, left):
         earned, most = earned + (points or 0), most + MANUAL[column]
     earned += max(0, own.get("lab", score) + own.get("bonus", 0)) - score
     extension, _ = lab.extensions.get(student, (0, ""))
+    policy = policy_of(facts, lab)
     is_pending |= not score and lab.now <= 24 * extension
-    days = max(0, math.ceil(hours / 24) - extension)
-    free = min(days, left)
-    percent = 100 if days > facts.closed_after_days else \
-        min(facts.most_percent, facts.percent_a_day * (days - free))
-    if not (score or earned) or hours > 24 * facts.closed_after_days:
+    days = days_late(policy, hours, extension)
+    free = min(days, max(0, policy.free_days - spent), policy.most_free_days)
+    percent = 100 if days > policy.closed_after_days else \
+        min(policy.most_percent, policy.percent_a_day * (days - free))
+    if not (score or earned) or not policy.percent_a_day \
+            or days_late(policy, hours) > policy.closed_after_days:
         free = 0
     if "total" in own:
         return (own["total"], most), free

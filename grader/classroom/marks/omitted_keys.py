@@ -1,0 +1,97 @@
+"""Warns if a deadline omits a key that another deadline of its lab sets.
+
+Sections inherit nothing from each other, which is easy to forget. Each warning
+here is about an omission that can cost a student the points. To show that the
+difference is intended, an instructor sets the key in both sections.
+"""
+
+from __future__ import annotations
+
+import fnmatch
+from dataclasses import replace
+from typing import FrozenSet, Iterator, List, Sequence, Set
+
+from conclave.course.course_file import Assignment, CourseFile
+from conclave.course.discover import Course
+
+from ..common.notice import notice
+from ..common.trouble import Trouble
+from ..results.store import Graded
+from ..roster.identity import label
+from . import lateness
+
+_ADVICE = "sections inherit nothing from each other, so set it in both"
+
+
+def _others(plan: CourseFile, section: Assignment) -> List[Assignment]:
+    return [other for other in plan.sections_of(section.name)
+            if other.title != section.title]
+
+
+def _teams(section: Assignment) -> Set[FrozenSet[str]]:
+    return {frozenset(map(str.casefold, team)) for team in section.partners}
+
+
+def warnings(plan: CourseFile, section: Assignment) -> Iterator[str]:
+    """The omissions that the course file alone shows."""
+    works_alone = "partners" in section.stated and not section.partners
+    for other in _others(plan, section):
+        lost = sorted(" + ".join(sorted(team))
+                      for team in _teams(other) - _teams(section))
+        if lost and "partners" in other.stated and not works_alone:
+            yield notice(
+                "omitted-partners", "`partners` lacks teams of [lab {}], so a "
+                "member who submits nothing gets 0: {}. Repeat them, or write "
+                "`partners =` if students work alone", other.title,
+                "; ".join(lost))
+        is_harsher = {
+            "missing": section.missing not in (None, "EX", other.missing),
+            "safety_percent": section.safety_percent > other.safety_percent}
+        for key in sorted(other.stated - section.stated):
+            if is_harsher.get(key):
+                yield notice(
+                    "omitted-key", "`{}` of [lab {}] does not apply here; "
+                    + _ADVICE, key, other.title)
+
+
+def shut_out(plan: CourseFile, section: Assignment, rows: Sequence[Graded],
+             late: lateness.Late) -> Iterator[str]:
+    """Names the students whose work is too late to earn points only because
+    another deadline's late keys or extensions do not apply to this one."""
+    for other in _others(plan, section):
+        merged = replace(section, late={**other.late, **section.late},
+                         extensions={**other.extensions, **section.extensions})
+        try:
+            lenient, _ = lateness.resolved(
+                lateness.parse_late(plan.policy_of(merged), ""), rows, False,
+                {})
+        except Trouble:  # The other deadline's own report gives its errors.
+            continue
+        for row in rows:
+            time = lateness.last_submitted(row, late)
+            if time and lateness.is_closed(row, time, late) \
+                    and not lateness.is_closed(row, time, lenient):
+                yield notice(
+                    "omitted-late-key", "{} submitted too late to earn "
+                    "points, because the late policy or extension in [lab {}] "
+                    "does not apply to [lab {}]; " + _ADVICE, label(row),
+                    other.title, section.title)
+
+
+def dropped_later(plan: CourseFile, course: Course) -> Iterator[str]:
+    """Names the tests that the selected deadline grades although the last one
+    drops them. A part that is dropped as a whole is only due earlier."""
+    section = plan.labs.get(course.lab.name)
+    if section is None:
+        return
+    last = plan.sections_of(section.name)[-1]
+    for key in sorted({"drop", "drop_hidden"} & last.stated - section.stated):
+        patterns = [pattern.removeprefix(f"{section.name}/")
+                    for pattern in getattr(last, key)]
+        names = [test.name for test in course.tests
+                 if test.hidden == (key == "drop_hidden") and any(
+                     fnmatch.fnmatchcase(test.name, pattern)
+                     for pattern in patterns)]
+        if names:
+            yield (f"[lab {section.title}] grades {', '.join(names)}, which "
+                   f"`{key}` removes from [lab {last.title}]; {_ADVICE}")
