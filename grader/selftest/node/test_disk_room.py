@@ -3,7 +3,7 @@ ends, and writes go on where there is room."""
 
 import unittest
 
-from conclave import RespError, test
+from conclave import Method, RespError, test
 from sim_world import holds
 
 ROOMY = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
@@ -82,7 +82,23 @@ async def are_full(c):
         await kv.run("SET", "a", "1")
 
 
+@test("A leader that commits nothing does not blame disks", points=1, nodes=3,
+      config=ROOMY)
+async def is_stalled(c):
+    """The leader's entries are dropped, but its PreVotes are answered."""
+    kv = c.kv.client()
+    await kv.run("SET", "a", "1")
+    for node in set(c.ids) - {kv.found}:
+        await c.link(kv.found, node, withheld=int(Method.APPEND_ENTRIES))
+        for other in set(c.ids) - {kv.found, node}:
+            await c.link(node, other, cut=1)
+    await c.cmd(kv.found, "SET", "a", "2")
+    said = await c.cmd(kv.found, "SET", "a", "3")
+    c.check("committed nothing" in str(said) and "disk" not in str(said),
+            expected="the observed cause", observed=repr(said))
+
+
 class DiskRoom(unittest.TestCase):
     def test_holds_in_the_simulated_world(self):
-        for function in (fills_up, is_waited_for, are_full):
+        for function in (fills_up, is_waited_for, are_full, is_stalled):
             holds(self, "kv", function, range(1, 6))

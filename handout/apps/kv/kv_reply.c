@@ -8,6 +8,7 @@
 #include "app.h"
 #include "boot.h"
 #include "client_cluster.h"
+#include "disk_room.h"
 #include "kv_ask.h"
 #include "kv_clock.h"
 #include "node.h"
@@ -58,9 +59,12 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
         client_put_moved(out, node, has_key ? ask->argv[key] : bytes_text(""));
         if (ask->request)
             client_was_moved(ask->request->client);
-    } else if (proposed == PROPOSED_BUSY && kv_lacks_room()) {
+    } else if (proposed == PROPOSED_BUSY && kv_lacks_room() && disk_is_low()) {
         resp_error(out, "MISCONF too few nodes can store writes; check for "
                         "full disks. Writes resume when there is free space");
+    } else if (proposed == PROPOSED_BUSY && kv_lacks_room()) {
+        resp_error(out, "MISCONF this leader has committed nothing for a long "
+                        "time; writes resume when it commits again");
     } else if (proposed == PROPOSED_CONTENDED) {
         resp_error(out,
                    "BUSY other clients kept the keys busy for %d seconds; "
