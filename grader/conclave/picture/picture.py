@@ -20,13 +20,18 @@ from .view import MessageView, NodeView, View
 
 _WIDTH = 580
 _TEXT_X = 60  # of a figure's text
-_NODE_SIZE = 120 + 96j
+_SIZES = {"node": 120 + 96j, "group": 216 + 144j}  # of a box, by its unit
+_SHARD_SIZE = 25 + 26j
+_SHARDS_IN_ROW = 8
+_MOVE_US = 1_200_000  # for a shard to glide to its new group
 # Clockwise, with x from -1 to 1 and y from 0 to 1.
 _RINGS = ([0], [-1, 1], [0, 1 + 1j, -1 + 1j],
           [0, 1 + .5j, 1j, -1 + .5j],
           [0, 1 + .42j, .62 + 1j, -.62 + 1j, -1 + .42j],
           [0, 1 + .25j, 1 + .8j, 1j, -1 + .8j, -1 + .25j],
           [0, 1 + .14j, 1 + .66j, .4 + 1j, -.4 + 1j, -1 + .66j, -1 + .14j])
+
+_SHARES = [.5, .4, .6, .3, .7, .2, .8]  # of a link: places for a label
 
 MAX_RING_NODES = len(_RINGS)
 
@@ -38,7 +43,8 @@ def stylesheet() -> str:
 
 
 def _height(view: View) -> int:
-    return 490 if len(view["nodes"]) > 2 else 156
+    box = _SIZES[view.get("unit", "node")]
+    return 490 if len(view["nodes"]) > 2 else int(box.imag) + 60
 
 
 def draw(view: View) -> str:
@@ -71,24 +77,38 @@ def figure(view: View, paragraphs: Sequence[str], css: str) -> str:
 
 
 def _ring(view: View) -> List[str]:
+    unit = view.get("unit", "node")
+    size = _SIZES[unit]
     places = {
-        node["id"]: complex(_WIDTH / 2 + 218 * at.real, 60 + 338 * at.imag)
+        node["id"]: complex(_WIDTH / 2 + (278 - size.real / 2) * at.real,
+                            12 + size.imag / 2 + (434 - size.imag) * at.imag)
         for node, at in zip(view["nodes"], _RINGS[len(view["nodes"]) - 1])}
     sides = {node: chr(ord("A") + number)
              for number, side in enumerate(view["sides"]) for node in side}
-    unit = view.get("unit", "node")
-    notes = {Box((places[one] + places[other]) / 2, 10 * len(note) + 20j): note
-             for one, other, note in view.get("link_notes", ())}
-    arrows, labels = _messages(view["messages"], places, list(notes), unit)
+    taken = [Box(at, size) for at in places.values()]
+    badges = []
+    for node in view["nodes"]:
+        if node.get("badge"):
+            badge = complex(10 * len(node["badge"]), 22)
+            taken.append(Box(_inside(places[node["id"]] + size.imag * .5j + 9j,
+                                     badge), badge))
+            badges.append(taken[-1].rect(10, "badge fault") + text(
+                taken[-1].center, node["badge"], "inverse small"))
+    notes = []
+    for one, other, note in view.get("link_notes", ()):
+        taken.append(_freest(
+            (Box(places[one] + (places[other] - places[one]) * share,
+                 10 * len(note) + 20j) for share in _SHARES), taken))
+        notes.append(text(taken[-1].center, note, "warning small"))
+    arrows, labels = _messages(view["messages"], places, taken, unit)
     legend = view.get("legend", "Dashed: in flight. Solid: delivered.")
     if any(one["timer"] for one in view["nodes"]):
         legend += " Bar: election timer."
     return [*_wires(view, places, sides), *arrows,
-            *_dots(view["messages"], places),
-            *(text(box.center, note, "warning small")
-              for box, note in notes.items()),
+            *_dots(view["messages"], places, size), *notes,
             *(_node(one, places[one["id"]], sides.get(one["id"], ""), unit)
-              for one in view["nodes"]), *labels,
+              for one in view["nodes"]), *badges, *labels,
+            *_shards(view["nodes"], places),
             text(complex(_WIDTH / 2, _height(view) - 11), legend, "dim small")]
 
 
@@ -103,23 +123,46 @@ def _wires(view: View, places: Places, sides: Dict[int, str]) -> Iterator[str]:
                        else "cut {}→{}".format(*cuts[0]), "warning bold")
 
 
-def _dots(messages: Sequence[MessageView], places: Places) -> Iterator[str]:
+def _dots(messages: Sequence[MessageView], places: Places,
+          size: complex) -> Iterator[str]:
     """The page moves them."""
     for message in messages:
         if "flight_us" in message:
-            start, end = _arrow(*(places[node] for node in message["link"]))
-            left_us, due_us = message["flight_us"]
+            start, end = _arrow(message["link"], places, size)
             yield (f'<circle class="arrow dot {escape(message["kind"])}" '
-                   f'r="7" data-from="{start.real:.0f}px {start.imag:.0f}px" '
-                   f'data-to="{end.real:.0f}px {end.imag:.0f}px" '
-                   f'data-left="{left_us}" data-due="{due_us}"/>')
+                   f'r="{7 if message["label"] else 4}" '
+                   f'{_motion(start, end, *message["flight_us"])}/>')
+
+
+def _motion(start: complex, end: complex, left_us: int, due_us: int) -> str:
+    return (f'data-from="{start.real:.0f}px {start.imag:.0f}px" '
+            f'data-to="{end.real:.0f}px {end.imag:.0f}px" '
+            f'data-left="{left_us}" data-due="{due_us}"')
+
+
+def _shards(nodes: Sequence[NodeView], places: Places) -> Iterator[str]:
+    """A shard has the same place in every box."""
+    for node in nodes:
+        center = places[node["id"]]
+        for shard in node.get("shards", ()):
+            row, column = divmod(shard.number, _SHARDS_IN_ROW)
+            at = center + 22j + complex(
+                _SHARD_SIZE.real * (column - (_SHARDS_IN_ROW - 1) / 2),
+                _SHARD_SIZE.imag * row)
+            motion = _motion(places[shard.source] - center, 0, shard.moved_us,
+                             shard.moved_us + _MOVE_US) if shard.source else ""
+            yield (f'<g class="shard{" frozen" if shard.is_frozen else ""}" '
+                   f"{motion}>{Box(at, _SHARD_SIZE - 2 - 2j).rect(4)}"
+                   f'{text(at, shard.number, "inverse small")}</g>')
 
 
 def _node(node: NodeView, at: complex, side: str, unit: str) -> str:
     lines = [f"{unit.title()} {node['id']}", node["role"], *node["lines"]]
-    parts = [Box(at, _NODE_SIZE).rect(14)]
-    parts += [text(at - 3j + 19.5j * (row - (len(lines) - 1) / 2), line, style,
-                   12) for row, (line, style)
+    size = _SIZES[unit]
+    parts = [Box(at, size).rect(14)]
+    middle = at - (32j if unit == "group" else 3j)  # above the shards
+    parts += [text(middle + 19.5j * (row - (len(lines) - 1) / 2), line, style,
+                   int(size.real) // 10) for row, (line, style)
               in enumerate(zip(lines, ("large bold", "role bold", "", "")))]
     if node["timer"]:
         left_ms, longest_ms = node["timer"]
@@ -134,12 +177,12 @@ def _node(node: NodeView, at: complex, side: str, unit: str) -> str:
                   text(at + 57j, lines[-1], "inverse small")]
     badge = ""  # It is outside the button, whose text must be in its name.
     if side:
-        corner = at - _NODE_SIZE / 2 + 4 + 4j
+        corner = at - size / 2 + 4 + 4j
         badge = Box(corner, 28 + 28j).rect(14, f"badge side-{side}") + \
             text(corner, side, "inverse bold")
         lines.append(f"side {side}")
-    return button(f"node {node['role']}", node["id"], ", ".join(lines),
-                  parts) + badge
+    return button(f"node {node.get('style') or node['role']}", node["id"],
+                  ", ".join(lines), parts) + badge
 
 
 def _labels(messages: Sequence[MessageView]
@@ -158,7 +201,7 @@ def _labels(messages: Sequence[MessageView]
             marked.append(tuple(one["link"]))
             lost = " (lost)" if one["fate"] == "lost" else ""
             yield one["link"], styles(one), one["label"] + lost, 1
-        else:
+        elif one["label"]:
             links.setdefault(tuple(one["link"]), []).append(one)
     for link, held in links.items():
         top = min(reversed(held), key=lambda one: (
@@ -177,21 +220,25 @@ def _labels(messages: Sequence[MessageView]
 
 
 def _messages(messages: Sequence[MessageView], places: Places,
-              notes: List[Box], unit: str) -> Tuple[List[str], List[str]]:
+              taken: List[Box], unit: str) -> Tuple[List[str], List[str]]:
     """The arrows and the labels."""
     wanted = list(_labels(messages))
-    ends = {(link[0], link[1]): _arrow(places[link[0]], places[link[1]])
+    ends = {(link[0], link[1]): _arrow(link, places, _SIZES[unit])
             for link, *_ in wanted}
-    taken = notes + [Box(at, _NODE_SIZE) for at in places.values()]
-    taken += [Box(end, 14 + 14j) for _, end in ends.values()]
-    arrows, labels = [], []
+    taken = taken + [Box(end, 14 + 14j) for _, end in ends.values()]
+    quiet = {tuple(one["link"]): one["kind"] for one in messages
+             if not one["label"] and tuple(one["link"]) not in ends}
+    arrows = [path(f"arrow quiet delivered {kind}",
+                   *_arrow(link, places, _SIZES[unit]))
+              for link, kind in quiet.items()]
+    labels = []
     for (sender, receiver), styles, label, count in wanted:
         start, end = ends[sender, receiver]
         ahead = (end - start) / abs(end - start)
         style, is_faint = " ".join(filter(None, styles)), "faint" in styles
         size = complex(16 + 8 * len(label), 22) if is_faint \
             else complex(22 + 9.8 * len(label), 30)
-        shares, asides = [.5, .4, .6, .3, .7, .2, .8], [0, 14j, 28j, 42j, 56j]
+        shares, asides = _SHARES, [0, 14j, 28j, 42j, 56j]
         if (receiver, sender) in ends:  # Keep clear of the opposite arrow.
             shares = [.3, .2, .4, .5]
             asides.insert(0, .3j * size.real * abs(ahead.imag))
@@ -235,9 +282,11 @@ def _inside(center: complex, size: complex) -> complex:
     return complex(min(max(center.real, margin), _WIDTH - margin), center.imag)
 
 
-def _arrow(source: complex, target: complex) -> Tuple[complex, complex]:
-    """From the edge of one node to the other's, right of the center line."""
+def _arrow(link: Sequence[int], places: Places,
+           size: complex) -> Tuple[complex, complex]:
+    """From the edge of one box to the other's, right of the center line."""
+    source, target = places[link[0]], places[link[1]]
     ahead = (target - source) / abs(target - source)
-    edge = 10 + 1 / max(abs(ahead.real) / _NODE_SIZE.real,
-                        abs(ahead.imag) / _NODE_SIZE.imag) / 2
+    edge = 10 + 1 / max(abs(ahead.real) / size.real,
+                        abs(ahead.imag) / size.imag) / 2
     return source + ahead * (edge + 12j), target - ahead * (edge - 12j)

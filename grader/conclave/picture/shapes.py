@@ -22,15 +22,24 @@ class Box(NamedTuple):
                 f'height="{self.size.imag:.0f}" rx="{radius}"/>')
 
 
+def _width(letter: str) -> int:
+    """Roughly, in pixels, in a wide font of size 17."""
+    if letter in "mwMW@%…" or letter > "\u2dff":
+        return 17
+    if letter in "fijlrt .,:-":
+        return 6
+    return 11 if letter.islower() or letter.isdigit() else 14
+
+
 def text(at: complex, content: object, style: str = "", most: int = 99,
-         width: int = 0) -> str:
-    """Content of more than `most` characters is cut, and gets a tooltip. With
-    a `width`, the text is scaled to exactly that width."""
+         room: int = 0) -> str:
+    """Content of more than `most` characters is cut, and gets a tooltip. Text
+    that may be wider than `room` pixels is condensed."""
     whole = str(content)
     shown = escape(whole) if len(whole) <= most else \
         f"{escape(whole[:most - 1])}…<title>{escape(whole)}</title>"
-    fit = f' textLength="{width}" lengthAdjust="spacingAndGlyphs"' \
-        if width else ""
+    fit = f' textLength="{room}" lengthAdjust="spacingAndGlyphs"' \
+        if 0 < room < sum(map(_width, whole[:most])) else ""
     return (f'<text class="{style}" x="{at.real:.0f}" y="{at.imag:.0f}"{fit}>'
             f"{shown}</text>")
 

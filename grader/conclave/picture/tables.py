@@ -15,7 +15,6 @@ _INDEX_XS = 402, 453  # of nextIndex and matchIndex
 _MIN_COLUMNS, _MAX_COLUMNS = 4, 12
 _LINE_CHARACTERS = 48
 _NOTE_CHARACTERS = 54
-_TIGHT_CHARACTERS = 10  # from here on, wide letters can overflow a full cell
 _TERM_COLORS = 8
 
 _Row = Tuple[int, str]  # a height, and elements that are centered on y = 0
@@ -57,7 +56,7 @@ def _logs(view: View) -> Iterator[_Row]:
         for name, x in (*columns.items(), *zip(names, _INDEX_XS)))
     for node in nodes:
         yield 50, "".join([
-            f'<g class="row {escape(node["role"])}">',
+            f'<g class="row {escape(node.get("style") or node["role"])}">',
             text(20, node["id"], "large bold role"),
             *_log(node, columns, complex(pitch - 4, 44)),
             *(text(x, "?" if index is None else index, "large")
@@ -92,9 +91,7 @@ def _log(node: NodeView, columns: Dict[int, float],
             command = "–"
         is_struck = index in node.get("ineffective", ())
         style = "small struck" if is_struck else "small"
-        is_tight = most >= _TIGHT_CHARACTERS and len(command) >= most - 1
-        label = text(x + 10j, command, style, most,
-                     int(size.real) - 8 if is_tight else 0)
+        label = text(x + 10j, command, style, most, int(size.real) - 8)
         yield (f'<g class="cell term{term % _TERM_COLORS}'
                f'{" committed" if index <= node["commit"] else ""}">'
                + Box(x, size).rect(6)
@@ -118,7 +115,8 @@ def _panel(rows: Sequence[Sequence[str]]) -> Iterator[_Row]:
     for number, row in enumerate(rows):
         yield 24, "".join(
             text(10 * scale * sum(widths[:at]), cell,
-                 "left" if number else "left dim", int(scale * widths[at]))
+                 "left" if number else "left dim", int(scale * widths[at]) + 1,
+                 int(10 * scale * widths[at]) - 8)
             for at, cell in enumerate(row))
     yield from _notes(note)
 
@@ -140,6 +138,6 @@ def _clients(view: View) -> Iterator[_Row]:
         reply = f"→ {reply or 'waiting'}"
         if len(last) + 1.2 * len(reply) > _LINE_CHARACTERS:
             lines, last = [*lines, last], ""
-        yield from ((24, text(0, line, "left")) for line in lines)
-        yield 24, text(0, last, "left") + text(WIDTH - 4, reply, "right bold",
-                                               _LINE_CHARACTERS - 6)
+        yield from ((24, text(0, line, "left", room=WIDTH)) for line in lines)
+        yield 24, text(0, last, "left", room=WIDTH - 12 * len(reply)) + text(
+            WIDTH - 4, reply, "right bold", _LINE_CHARACTERS - 6)

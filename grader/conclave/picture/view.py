@@ -2,10 +2,20 @@
 
 from __future__ import annotations
 
-from typing import List, Optional, Sequence, Tuple, TypedDict
+from typing import List, NamedTuple, Optional, Sequence, Tuple, TypedDict
+
+
+class ShardView(NamedTuple):
+    number: int
+    is_frozen: bool
+    source: int                   # the box from which it has moved, or 0
+    moved_us: int
 
 
 class _NodeOptions(TypedDict, total=False):
+    style: str                    # a CSS class besides the role
+    badge: str                    # a fault, below the box
+    shards: Sequence[ShardView]
     ineffective: Sequence[int]    # the indexes of writes that changed no key
 
 
@@ -31,7 +41,7 @@ class MessageView(_MessageOptions):
     link: Sequence[int]
     name: str  # selects it in a move; empty unless it is in flight
     kind: str
-    label: str
+    label: str  # if it is empty, the arrow is thin and has none
     fields: str
     late: bool
     routine: bool  # a heartbeat, its reply, or a reply that comes too late

@@ -5,6 +5,7 @@
 const sources = new WeakMap();
 
 /**
+ * Animates a message's dot, or a shard.
  * @param {SVGElement} dot
  * @param {number} nowUs
  */
@@ -32,7 +33,7 @@ function update(svg, wanted, nowUs) {
     if (present && sources.get(present) === markups[index]) continue;
     sources.set(element, markups[index]);
     svg.insertBefore(element, present);
-    if (element.matches(".dot")) move(/** @type {SVGElement} */ (element), nowUs);
+    if (element.matches("[data-from]")) move(/** @type {SVGElement} */ (element), nowUs);
     if (element.matches(".message")) { // Only the playground can act on a message.
       element.removeAttribute("tabindex");
       element.setAttribute("role", "img");
