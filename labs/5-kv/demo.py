@@ -90,7 +90,8 @@ _CUT_OFF = Story("A leader is cut off", [
          [parted("leader"), uncommitted("colour = red", "leader"), not_printed("OK")]),
     Step("wait",
          "The others heard no leader, and elected node {new} in a later term. "
-         "Node {leader} cannot hear of that, and cannot commit red.",
+         "Node {leader} cannot commit red. After a while without a majority, it "
+         "steps down by raising its own term.",
          [serves("new"), later_term("new", "first_term"),
           uncommitted("colour = red", "leader"), not_printed("OK")]),
     Step("set colour green",
@@ -126,9 +127,9 @@ _HALVES = Story("Two halves", [
          "what the majority has written.",
          [printed(r"\(error\)|node \d does not answer")]),
     Step("kill {new}; sleep 3",
-         "Node {new} has crashed, so neither side has a majority. The terms "
-         "do not rise: a node starts an election only after a majority has "
-         "answered its PreVote.",
+         "Node {new} has crashed, so neither side has a majority. No node "
+         "becomes a candidate: it starts an election only after a majority has "
+         "granted its PreVote.",
          [role("new", "down"), nobody_serves, _no_candidates]),
     Step("heal; wait",
          "The network has healed. Four nodes reach each other, and have "

@@ -143,6 +143,10 @@ class Load:
         self._took_s.append(took_s)
         self._total += 1
 
+    def loss(self) -> str:
+        """The first client's evidence of a lost write or a stale read."""
+        return next((one.key.loss for one in self.writers if one.key.loss), "")
+
     def place(self, address: str, other: int) -> int:
         known = [one.rpartition(":")[2] for one in self.addresses]
         port = address.rpartition(":")[2]
@@ -160,7 +164,7 @@ class Load:
             await asyncio.sleep(_TELL_S)
             now_s = self.now_s()
             took, self._took_s = sorted(self._took_s), []
-            say(clients=len(self.writers), total=self._total,
+            say(clients=len(self.writers), total=self._total, loss=self.loss(),
                 ops=round(len(took) / (now_s - last_s)),
                 p50_ms=_quantile_ms(took, 0.5), p99_ms=_quantile_ms(took, 0.99))
             last_s = now_s
@@ -204,9 +208,9 @@ async def _main(lab: str, clients: int, slow: int, addresses: List[str]) -> None
         return
     wanted = [writer for writer in load.writers if writer.key.writes]
     read = await asyncio.gather(*(writer.read_back() for writer in wanted))
-    losses = [writer.key.loss for writer in wanted if writer.key.loss]
     say(acknowledged=sum(writer.key.writes for writer in wanted), keys=len(wanted),
-        read=sum(read), lost=len(losses), evidence=losses[:1])
+        read=sum(read), lost=sum(bool(writer.key.loss) for writer in wanted),
+        loss=load.loss())
 
 
 if __name__ == "__main__":

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Set
 
+_GAP = 1_000  # between the numbers of two loads
+
 
 @dataclass
 class LoadKey:
@@ -17,8 +19,12 @@ class LoadKey:
     # Writes without a reply may still take effect after later ones.
     unanswered: Set[int] = field(default_factory=set)
     loss: str = ""  # the first evidence of one
+    earlier: range = range(0)  # numbers that an earlier load may still write
 
     def next_number(self) -> int:
+        if self.highest and not self.writes and not self.unanswered:
+            self.earlier = range(self.highest + 1, self.highest + _GAP)
+            self.highest += _GAP
         self.highest += 1
         self.unanswered.add(self.highest)
         return self.highest
@@ -37,8 +43,8 @@ class LoadKey:
             and len(reply) < 20
         )
         value = int(reply) if is_number else 0
-        if value in self.unanswered:
-            self.unanswered.remove(value)
+        if value in self.unanswered or value in self.earlier:
+            self.unanswered.discard(value)
             self.acknowledged = min(self.acknowledged, value)
         if value < self.acknowledged and not self.loss:
             found = (

@@ -9,7 +9,7 @@ from typing import Any, Dict, List, Sequence, Tuple
 
 from ..observed.frames import method_name
 from ..picture import picture, tables
-from ..picture.view import NodeView, View
+from ..picture.view import NodeView, ShardView, View
 from .client import Request
 from .looks import NO_EFFECT
 from .pace import Pace
@@ -33,6 +33,8 @@ class Pictures:
         self._sight = sight
         self._traffic = traffic
         self._pace = pace
+        self._shards: Dict[int, Dict[int, bool]] = {}  # as last seen, by group
+        self._moves: Dict[int, Tuple[int, int, int]] = {}  # from, to and when
 
     def draw(
         self, scene: Scene, requests: Sequence[Request]
@@ -142,7 +144,7 @@ class Pictures:
                 [panel.header, *panel.rows] for panel in scene.overview.panels
             ],
             has_logs=bool(tails),
-            log_notes=_log_notes(nodes),
+            log_notes=_log_notes(scene, nodes),
         )
 
     def _legend(self, is_sample: bool) -> str:
@@ -154,12 +156,30 @@ class Pictures:
                 f"links {self._pace.link_ms} ms."
             )
         seconds = SHOWN_US / 1e6
-        return f"Messages of the last {seconds:g} s. Dashed: not delivered."
+        return f"Messages of the last {seconds:g} s. " + (
+            "Thin lines: heartbeats."
+            if self._watch.lab.is_elected
+            else "Dashed: not delivered."
+        )
 
     def _node(self, scene: Scene, node: int, tail: Dict[str, Any]) -> NodeView:
         role, entries = scene.role(node), tail.get("entries", [])
+        health = scene.health[node]
+        is_unconfirmed = role == self._watch.lab.leader and not health.serves
+        is_stalled = health.is_stalled and role == health.role
+        withheld = {
+            method_name(int(method))
+            for (sender, _), method in scene.faults.having("withheld").items()
+            if sender == node
+        }
         return NodeView(
             id=node,
+            style="unconfirmed"
+            if is_unconfirmed
+            else "stalled"
+            if is_stalled
+            else "",
+            badge=f"{max(withheld)} lost" if withheld else "",
             role="up" if role == "none" else role,
             term=scene.health[node].term,
             lines=self._lines(scene, node),
@@ -189,6 +209,8 @@ class Pictures:
         if scene.states[node] != "up" or not health.answers:
             return []
         term = f"{lab.term} {health.term}"
+        if health.is_stalled:
+            return [term, "not applying"]
         if health.role == lab.leader and not health.serves:
             return [term, "unconfirmed"]
         if not lab.is_elected:
@@ -215,6 +237,9 @@ class Pictures:
         """A box is a group, and an arrow is a message between groups."""
         view, groups = self._view(scene, scene.ids), self._watch.groups
         view["unit"], view["has_logs"], view["sides"] = "group", False, []
+        self._follow_shards(scene)
+        if self._shards and not self._sight.said("is_sample"):
+            view["legend"] = "Small boxes: shards. Amber: frozen for a move."
         view["nodes"] = [self._group(scene, group) for group in groups]
         for message in view["messages"]:
             message["link"] = [
@@ -234,21 +259,30 @@ class Pictures:
         view["link_notes"] = _link_notes(scene, groups)
         return view
 
+    def _follow_shards(self, scene: Scene) -> None:
+        self._shards.update(scene.overview.shards)
+        for group, shards in scene.overview.shards.items():
+            for shard, is_frozen in shards.items():
+                owner = self._moves.get(shard, (0, 0, 0))[1]
+                if not is_frozen and owner != group:
+                    self._moves[shard] = owner, group, self._sight.now_us()
+
     def _group(self, scene: Scene, group: int) -> NodeView:
         ids, leader = self._watch.groups[group], self._watch.leader(group)
         up = sum(scene.states[node] == "up" for node in ids)
+        shards = []
+        for shard, is_frozen in sorted(self._shards.get(group, {}).items()):
+            source, owner, moved_us = self._moves.get(shard, (0, 0, 0))
+            source = source if owner == group else 0
+            shards.append(ShardView(shard, is_frozen, source, moved_us))
+        absent = "no leader" if up else "down"
         return NodeView(
             id=group,
-            role="led" if leader else "waiting" if up else "down",
+            role=f"led by node {leader}" if leader else absent,
+            style="led" if leader else "waiting" if up else "down",
             term=None,
-            lines=[
-                f"by node {leader}"
-                if leader
-                else "for a leader"
-                if up
-                else "",
-                f"{up} of {len(ids)} up",
-            ],
+            lines=[f"{up} of {len(ids)} nodes up"],
+            shards=shards,
             timer=(),
             syncs=None,
             indexes=(),
@@ -270,8 +304,13 @@ def _cell_text(entry: str) -> str:
     return f"{key if len(key) <= room else key[: room - 1] + '…'}={value}"
 
 
-def _log_notes(nodes: Sequence[NodeView]) -> List[str]:
-    notes = []
+def _log_notes(scene: Scene, nodes: Sequence[NodeView]) -> List[str]:
+    stalled = [
+        f"node {node['id']} up to {scene.health[node['id']].applied}"
+        for node in nodes
+        if scene.health[node["id"]].is_stalled
+    ]
+    notes = [f"Applied only: {', '.join(stalled)}."] if stalled else []
     if any(node["role"] in ("down", "paused", "silent") for node in nodes):
         notes.append("Faded: as last seen.")
     if any(node["ineffective"] for node in nodes):
@@ -290,7 +329,7 @@ def _log_notes(nodes: Sequence[NodeView]) -> List[str]:
 def _link_notes(
     scene: Scene, boxes: Dict[int, List[int]]
 ) -> List[Tuple[int, int, str]]:
-    """The faults between two boxes, other than a complete cut."""
+    """The delays and partial cuts between two boxes."""
     notes = []
     for one, other in itertools.combinations(boxes, 2):
         ways = [
@@ -314,6 +353,4 @@ def _link_notes(
 def _fault_text(faults: Dict[str, str]) -> str:
     if "cut" in faults:
         return "cut"
-    if "withheld" in faults:
-        return f"no {method_name(int(faults['withheld']))}"
     return f"+{faults['delay_ms']} ms" if "delay_ms" in faults else ""

@@ -7,6 +7,7 @@ from collections import deque
 from typing import Any, Callable, Deque, Dict, List, Sequence
 
 from ..common.resp import RespError
+from ._safety import Safety
 from .client import BROKEN, Follower, Line, NoAnswer, Request
 from .cluster import DemoCluster
 from .node_code import Code
@@ -16,6 +17,7 @@ from .words import Refused, shown
 _KEPT_REQUESTS = 3
 _LIST_S = 2.0  # for a node to list its commands
 _EXIT_S = 0.2  # for a crash to be reported before the next command runs
+_REPORTS = "INFO", "CLIENT", "CLUSTER"  # They reply with lines of text.
 _IDEMPOTENT = "SET", "MSET", "SADD", "SHARD"
 
 
@@ -25,12 +27,14 @@ class PromptClient:
         cluster: DemoCluster,
         watch: Watch,
         code: Code,
+        safety: Safety,
         on_success: Callable[[List[str]], None],
     ):
         self._cluster = cluster
         self._watch = watch
         self._lab = watch.lab
         self._code = code
+        self._safety = safety
         self._on_success = on_success
         # For each command that the nodes list.
         self._is_write: Dict[str, bool] = {}
@@ -85,7 +89,7 @@ class PromptClient:
                 if is_write and request.is_in_doubt
                 else ""
             )
-            return f"{error}{doubt}; {self._advice(request)}"
+            return f"{error}{doubt}; {self.advice(request.node)}"
         if (
             is_write
             and request.is_in_doubt
@@ -111,6 +115,8 @@ class PromptClient:
 
     async def _send(self, request: Request) -> str:
         self.requests.append(request)
+        finish = self._safety.follow(request)
+        reply: Any = RespError("LOST")
         try:
             reply = await (
                 self.follower.ask_one(request)
@@ -119,6 +125,7 @@ class PromptClient:
             )
             request.outcome = self._format(request.words, reply)
         finally:
+            finish(reply)
             request.outcome = request.outcome or "no answer"
         request.has_succeeded = not isinstance(reply, RespError)
         if reply is not None and request.has_succeeded:
@@ -126,6 +133,11 @@ class PromptClient:
         return request.outcome
 
     def _format(self, words: Sequence[str], reply: Any) -> str:
+        is_text = words[0].upper() in _REPORTS and isinstance(reply, bytes)
+        if is_text and reply.endswith(b"\n"):
+            return "\n".join(
+                shown(line)[1:-1] for line in reply.splitlines() if line
+            )
         formatter = self._lab.formats.get(
             " ".join(words).upper()
         ) or self._lab.formats.get(words[0].upper())
@@ -135,13 +147,17 @@ class PromptClient:
             else shown(reply)
         )
 
-    def _advice(self, request: Request) -> str:
-        if any(self._cluster.faults.now.values()) or not all(
-            map(self._watch.is_up, self._cluster.ids)
+    def advice(self, node: int) -> str:
+        """What to check if a node, or 0 for any, has given no answer."""
+        watch, ids = self._watch, self._cluster.ids
+        log = f"`log {node or 1}` shows node {node or 1}'s output"
+        if not any(self._cluster.faults.now.values()) and all(
+            map(watch.is_up, ids)
         ):
-            return self._lab.advice
-        node = request.node or 1
-        return (
-            "all nodes are running and connected; "
-            f"`log {node}` shows node {node}'s output"
-        )
+            return f"all nodes are running and connected; {log}"
+        if watch.lab.is_elected and all(
+            not all(map(watch.lacks_majority, filter(watch.is_up, group)))
+            for group in watch.groups.values()
+        ):
+            return f"a majority of the nodes is running and connected; {log}"
+        return self._lab.advice

@@ -21,7 +21,7 @@ _LEAST_ROOM = 3           # that any view leaves
 
 _COLOURS = {"leader": "1;32", "candidate": "33", "down": "31",
             "paused": "35", "silent": "33", "title": "1", "faint": "2",
-            "spare": "2", "removed": "2"}
+            "alarm": "1;31", "spare": "2", "removed": "2"}
 
 
 @dataclass

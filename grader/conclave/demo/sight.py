@@ -36,7 +36,7 @@ class Sight:
 
     def __init__(self, ids: Sequence[int], record: Record,
                  now_us: Callable[[], int], orders: List[lanes.Order],
-                 on_frame: Callable[[Frame], None]):
+                 on_frame: Sequence[Callable[[Frame], None]]):
         self._new_orders = orders  # the cluster appends, and this empties it
         self._on_frame = on_frame
         self._last_frame = 0      # its number
@@ -55,7 +55,7 @@ class Sight:
         self._last: Dict[str, Any] = {}       # the last word on all else
         self._fresh: Dict[str, Any] = {}      # of that, what is not told yet
         self.put(nodes=[{"id": one, "is_seat": False} for one in ids],
-                 story=None)
+                 story=None, alarm="")
 
     def add(self, kind: str, row: Row) -> None:
         """Something that grows has grown."""
@@ -129,7 +129,8 @@ class Sight:
         if frame.n > self._last_frame + 1:
             self._note_sample(frame.time_us)
         self._last_frame = frame.n
-        self._on_frame(frame)
+        for take in self._on_frame:
+            take(frame)
         turn = lanes.next_turn(self._turns.get(frame.frm), frame)
         if turn is not None:
             self._turns[frame.frm] = turn

@@ -54,6 +54,7 @@ class Front:
         self._on_gone = on_gone   # nobody reads, or wants it any more
         self.complete: Callable[[str], List[str]] = lambda _: []
         # words with which the last one of a line may go on
+        self._alarm = ""          # the red line
         self._is_asked = False    # whether the demo may end
         self._loop = asyncio.get_running_loop()
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
@@ -87,6 +88,11 @@ class Front:
 
     def say(self, text: str) -> None:
         raise NotImplementedError
+
+    def alarm(self, text: str) -> None:
+        """A safety rule is broken."""
+        self._alarm = text
+        self.say(text)
 
     def echo(self, line: str) -> None:
         """A line that was typed elsewhere."""
@@ -147,6 +153,11 @@ class Plain(Front):
     def say(self, text: str) -> None:
         self._put(text + "\n")
 
+    def show(self, scene: Scene) -> None:
+        super().show(scene)
+        if self._alarm:
+            self.say(self._alarm)
+
     def wants(self) -> None:
         if self._prompts:
             self._put(PROMPT)
@@ -164,6 +175,7 @@ class Screen(Front):
         termios.tcsetattr(0, termios.TCSADRAIN, keys)
         self._editor = Editor()
         self._said: Deque[str] = deque(maxlen=_KEEP_LINES)
+        self._last_rows = 0       # of the latest output
         self._paint = Paint(may_colour())
         self._scene: Optional[Scene] = None
         self._is_open = True
@@ -185,6 +197,11 @@ class Screen(Front):
 
     def say(self, text: str) -> None:
         self._said.extend(text.split("\n"))
+        self._last_rows = text.count("\n") + 1
+        self.redraw()
+
+    def alarm(self, text: str) -> None:
+        self._alarm = text
         self.redraw()
 
     def draw(self, scene: Scene) -> None:
@@ -197,9 +214,15 @@ class Screen(Front):
             return
         width, height = shutil.get_terminal_size()
         width, height = max(1, width), max(1, height)
-        above = view(self._scene, width, height, self._paint) \
-            if self._scene else []
-        above = above[:height - 1]
+        alarm = [self._paint("alarm", line)
+                 for line in fold(self._alarm, width) if line]
+        rows = height - len(alarm)
+        above = view(self._scene, width, rows, self._paint) if self._scene else []
+        if self._scene and len(above) + self._last_rows >= rows:
+            # The view gives way to a long reply, such as the help.
+            above = view(self._scene, width, max(_LEAST_ROWS, rows - self._last_rows + 2),
+                         self._paint)
+        above = (alarm + above)[:height - 1]
         room = height - 1 - len(above)
         said: List[str] = []
         for text in reversed(self._said):

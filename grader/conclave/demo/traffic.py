@@ -74,8 +74,11 @@ class Traffic:
         """Of those that look the same, only the latest. Votes come last, so
         that the winner's first entry does not replace their label."""
         latest: Dict[object, MessageView] = {}
+        heartbeats = set()
         for message in self._recent:
             frame = message.frame
+            if message.kind == "AppendEntries" and not message.indexes:
+                heartbeats.add(message.call)
             fate = (
                 "lost"
                 if frame.lost
@@ -90,6 +93,9 @@ class Traffic:
                 continue  # The link's fault is drawn instead.
             if label in self._hidden:
                 continue
+            is_routine, is_slow = label in ROUTINE, self._pace.slow > 1
+            if is_routine and message.call in heartbeats and not is_slow:
+                label = ""
             view = MessageView(
                 link=message.link,
                 name="",
@@ -97,7 +103,7 @@ class Traffic:
                 label=label,
                 fields="",
                 late=False,
-                routine=label in ROUTINE,
+                routine=is_routine,
                 fate=fate,
                 mark="",
             )

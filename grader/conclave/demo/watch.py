@@ -9,15 +9,19 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, field, replace
-from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
+from ..common.resp import RespError
 from .client import BROKEN, Line, is_error
 from .cluster import group_of
 from .lab import LabDemo
 from .overview import NodeReport, Overview
 
+# What a lab's functions raise if a reply has another form than they expect.
+_MISFIT = AttributeError, LookupError, TypeError, ValueError
 _STATUS_S = 0.6  # for a node to answer from its own state
 _PROBE_S = 1.0  # a course's own lab may have a probe that asks other nodes
+_STALLED_S = 2.0  # without applying a committed entry
 
 
 @dataclass
@@ -33,6 +37,9 @@ class Health:
     commit: int = 0  # entries; 0: it has no log
     took_ms: float = 0.0  # its answer to the lab's probe
     report: Optional[NodeReport] = None
+    applied: int = 0
+    behind_s: float = 0.0  # since when `applied` has stayed below `commit`
+    is_stalled: bool = False  # that has lasted too long
 
 
 @dataclass
@@ -46,8 +53,10 @@ class Watch:
     health: Dict[int, Health] = field(default_factory=dict)
     overview: Overview = field(default_factory=Overview)
     keys: List[str] = field(default_factory=list)  # written last, latest first
+    notices: List[str] = field(default_factory=list)  # for the user
 
     def __post_init__(self) -> None:
+        self._foreign: Set[str] = set()  # commands that lab code has replaced
         self._lines = {
             node: Line(address) for node, address in self.addresses.items()
         }
@@ -80,35 +89,83 @@ class Watch:
                 latest.update(
                     zip(nodes, await asyncio.gather(*map(self._ask, nodes)))
                 )
+        for node, health in latest.items():
+            self._note_progress(node, health)
         self.health = latest
         reports = {}
         for node, health in latest.items():
             health.serves = health.serves and self._is_confirmed(node)
             if health.answers and health.report:
                 reports[node] = replace(health.report, serves=health.serves)
-        self.overview = self.lab.overview(reports)
+        try:
+            self.overview = self.lab.overview(reports)
+        except _MISFIT:
+            self._give_up(*self.lab.overview_commands)
+
+    def _note_progress(self, node: int, new: Health) -> None:
+        old, now_s = self.health[node], asyncio.get_running_loop().time()
+        is_behind = new.answers and new.applied < new.commit
+        if not (self.lab.is_elected and is_behind):
+            new.behind_s, new.is_stalled = 0.0, False
+            return
+        is_same = old.behind_s and old.applied == new.applied
+        new.behind_s = old.behind_s if is_same else now_s
+        new.is_stalled = now_s - new.behind_s > _STALLED_S * self.slow
+        if new.is_stalled and not old.is_stalled:
+            self.notices.append(
+                f"node {node} has committed entry {new.commit}, but has "
+                f"applied nothing after entry {new.applied} for "
+                f"{_STALLED_S * self.slow:g} s"
+            )
+
+    def may_send(self, words: Sequence[str]) -> bool:
+        return bool(words) and words[0] not in self._foreign
+
+    def _give_up(self, *commands: Sequence[str]) -> None:
+        """Stops polling with commands whose replies are not the kit's."""
+        names = sorted({words[0] for words in commands} - self._foreign)
+        self._foreign.update(names)
+        if names:
+            self.overview = Overview()
+            self.notices.append(
+                f"the reply to {' or '.join(names)} is not the kit's, as when "
+                "lab code has a command of that name, so the demo omits "
+                + ("keys, snapshots and refused writes"
+                   if self.lab.details in commands else "this lab's tables")
+            )
 
     async def _ask(self, node: int) -> Health:
         silent = replace(self.health[node], answers=False, serves=False)
         if not self.is_up(node):
             self._lines[node].close()
             return silent
-        statuses = [words for words in (["STATUS"], self.lab.details) if words]
+        statuses = list(filter(self.may_send, (["STATUS"], self.lab.details)))
+        overviews = list(filter(self.may_send, self.lab.overview_commands))
         try:
             replies = await self._lines[node].ask_all(
-                _STATUS_S,
-                [*statuses, *map(self._with_keys, self.lab.overview_commands)],
+                _STATUS_S, [*statuses, *map(self._with_keys, overviews)]
             )
         except BROKEN:
             return silent
-        status: Dict[str, Any] = {}
-        for _ in statuses:
-            status.update(pairs(replies.pop(0)))
+        status = pairs(replies.pop(0))
+        if statuses[1:]:
+            details = pairs(replies.pop(0))
+            fields = {one.field or one.name for one in self.lab.columns}
+            if details.keys() & {"snapshot", "ineffective", *fields}:
+                status.update(details)
+            elif status:
+                self._give_up(self.lab.details)
         loop = asyncio.get_running_loop()
         began_s = loop.time()
         serves, answer = await self._probe(node, status)
         report = None
-        if all(isinstance(reply, list) for reply in replies):
+        for words, reply in zip(overviews, replies):
+            may_be_given = isinstance(reply, (list, RespError))
+            if status and (is_error(reply, "ERR") or not may_be_given):
+                self._give_up(words)
+        if len(replies) == len(self.lab.overview_commands) and all(
+            isinstance(reply, list) for reply in replies
+        ):
             report = NodeReport(
                 _number(status.get("group")),
                 _number(status.get("applied")),
@@ -137,6 +194,7 @@ class Watch:
             _number(status.get("commit")),
             1000 * (loop.time() - began_s),
             report,
+            _number(status.get("applied")),
         )
 
     def _with_keys(self, words: Sequence[str]) -> List[str]:
@@ -195,10 +253,13 @@ class Watch:
         ]
 
     def _is_majority(self, node: int, nodes: Sequence[int]) -> bool:
-        voters = set(self.overview.voters) or set(
-            self.groups[self.group_of(node)]
-        ) - set(self.spares)
+        voters = self.voters(node)
         return 2 * len(voters.intersection(nodes)) > len(voters)
+
+    def voters(self, node: int) -> Set[int]:
+        """Those of the node's group."""
+        group = set(self.groups[self.group_of(node)])
+        return set(self.overview.voters) or group - set(self.spares)
 
     def lacks_majority(self, node: int) -> bool:
         """Whether faults keep a running Raft node from a majority."""
@@ -290,7 +351,7 @@ def pairs(reply: Any) -> Dict[str, Any]:
         word.decode(errors="replace") if isinstance(word, bytes) else word
         for word in reply
     ]
-    return dict(zip(words[::2], words[1::2]))
+    return dict(zip(map(str, words[::2]), words[1::2]))
 
 
 def _number(value: Any) -> int:

@@ -225,10 +225,11 @@ class Drive(unittest.TestCase):
     def test_the_prompt_passes_on_the_stores_commands(self):
         demo = self.demo("--nodes", "3")
         demo.type("mset a 1 b 2", "decr b", "keys b", "snapshot", "multi",
-                  "incr a", "exec")
+                  "incr a", "exec", "info raft")
         for reply in ("OK", r"\(integer\) 1", r'1\) "b"', "OK", "OK", '"QUEUED"',
                       r"1\) \(integer\) 2"):
             self.assertRegex(demo.until(r"\(node \d\)|unknown").string, f"^{reply} ")
+        demo.until("^raft_role:leader$")
 
     def test_the_last_line_and_enter_keep_the_data_of_another_lab(self):
         demo = self.demo("--lab", "replication", "--nodes", "1",
@@ -347,7 +348,10 @@ class Drive(unittest.TestCase):
         return text
 
     def test_a_terminal_shows_it(self):
-        text = self.on_terminal(80, 24)
+        text = self.on_terminal(80, 24, b"help\rquit\r")
+        screen = text.split("\x1b[H")[-1]
+        for word in "term", "set KEY", "kill 2", "partition", "quit":
+            self.assertIn(word, screen)
         self.assertIn("\x1b[1;32m", text)
         self.assertIn("leader", text)
         self.assertLess(text.index("\x1b[?1049h"), text.index("\x1b[?1049l"))

@@ -2,10 +2,12 @@
 
 import asyncio
 import itertools
+import random
 import unittest
 from types import SimpleNamespace
 from unittest import mock
 
+from conclave import RespError
 from conclave.demo import screen
 from conclave.demo.client import Line
 from conclave.demo.lab import find
@@ -17,13 +19,15 @@ from paths import ROOT
 from transcripts import assert_transcript
 
 
-def looks_at(leader):
+def looks_at(leader, down=(), lab="kv"):
     """A store of three nodes, whose load has 1,400 writes per second."""
-    lab = find(ROOT / "labs", "kv")
-    watch = Watch(dict.fromkeys((1, 2, 3), "unused:1"), lab, lambda _: True)
+    lab = find(ROOT / "labs", lab)
+    watch = Watch({node: f"unused:{node}" for node in (1, 2, 3)}, lab,
+                  lambda node: node not in down)
     watch.health[leader] = Health(True, "leader", 1, leader, True, commit=1)
-    cluster = SimpleNamespace(ids=(1, 2, 3), state=lambda _: "up",
-                              connect_address=watch.addresses.get)
+    cluster = SimpleNamespace(
+        ids=(1, 2, 3), connect_address=watch.addresses.get,
+        state=lambda node: "down" if node in down else "up")
     sight = mock.Mock(said=lambda _: None)
     load = SimpleNamespace(facts=lambda: {"ops": 1400})
     return Looks(lab, cluster, watch, load, sight), watch, sight
@@ -42,18 +46,85 @@ class Page(unittest.IsolatedAsyncioTestCase):
         _, writes, *_, entries = sight.add.call_args.args[1]
         self.assertEqual((writes, entries), (1401, 100))
 
-    async def test_a_busy_leader_is_never_behind_its_followers(self):
-        indexes = itertools.count(1, 16)
+    async def views(self, seed, copies):
+        """Yields the drawn logs of a cluster that commits an entry, on so many
+        nodes, before each reply. At some point, followers stop."""
+        rng, ends, down = random.Random(seed), {1: 0, 2: 0, 3: 0}, set()
+        leader = rng.choice(list(ends))
+        looks, watch, _ = looks_at(leader, down)
+        followers = [node for node in ends if node != leader]
+        commits = dict(ends)
 
-        async def tail(*_):
-            index = next(indexes)
-            return [[index, index, 1, b""]]
+        def advance():
+            running = [node for node in followers if node not in down]
+            if len(running) >= copies - 1:
+                end = ends[leader] + 1
+                for node in leader, *rng.sample(running, copies - 1):
+                    ends[node], commits[node] = end, end - (node != leader)
 
-        for leader in 1, 2, 3:
-            with mock.patch.object(Line, "ask_all", tail):
-                logs = await looks_at(leader)[0].logs()
-            self.assertEqual(max(logs, key=lambda log: log["commit"])["id"],
-                             leader)
+        async def reply(line, _, commands):
+            advance()
+            node = int(line.address[-1])
+            if commands[0] == ["STATUS"]:
+                role = b"leader" if node == leader else b"follower"
+                return [[b"role", role, b"commit", commits[node]],
+                        [b"keys", 0]]
+            return [[commits[node], ends[node], 1, b""], []]
+
+        with mock.patch.object(Line, "ask_all", reply):
+            for turn in range(8):
+                await watch.look()
+                yield await looks.logs()
+                if turn > 1 and rng.random() < 0.3:
+                    advance()
+                    down.add(rng.choice(followers))
+
+    async def test_only_a_bug_shows_commits_without_a_majority(self):
+        for seed, copies in itertools.product(range(20), (1, 2)):
+            is_shown = False
+            async for logs in self.views(seed, copies):
+                ends = sorted(log["entries"][-1][0] for log in logs)
+                is_shown |= max(log["commit"] for log in logs) > ends[1]
+            self.assertEqual(is_shown, copies == 1, seed)
+
+    async def test_a_node_that_stops_applying_is_noticed(self):
+        _, watch, _ = looks_at(1)
+        applied = {1: 0, 2: 0, 3: 3}
+
+        async def reply(line, *_):
+            return [[b"commit", 3, b"applied", applied[int(line.address[-1])]],
+                    [b"keys", 0]]
+
+        for now_s in 10, 13, 16:
+            applied[2] = min(3, applied[2] + 1)
+            with mock.patch.object(Line, "ask_all", reply), mock.patch.object(
+                    asyncio.get_running_loop(), "time", return_value=now_s):
+                await watch.look()
+        self.assertEqual([one.is_stalled for one in watch.health.values()],
+                         [True, False, False])
+        self.assertEqual(len(watch.notices), 1)
+
+    async def test_a_labs_own_command_is_not_polled_or_shown(self):
+        async def reply(_line, _limit, commands):
+            sent.extend(words[0] for words in commands)
+            return [[b"role", b"follower"] if words == ["STATUS"] else foreign
+                    for words in commands]
+
+        for lab, foreign in itertools.product(
+                ("kv", "gossip", "transactions"),
+                (b"MINE", 7, None, RespError("ERR no"), [b"a", 1] * 2,
+                 [[], [[]], None])):
+            sent = []
+            looks, watch, sight = looks_at(1, lab=lab)
+            with mock.patch.object(Line, "ask_all", reply):
+                await watch.look()
+                sent.clear()
+                await watch.look()
+                await looks.tell_keys()
+            self.assertLessEqual(set(sent), {"STATUS", "SCARD"}, foreign)
+            self.assertEqual(watch.health[2].role, "follower")
+            self.assertTrue(watch.notices)
+            sight.put.assert_called_with(keys=[], keys_at=[])
 
 
 class Terminal(unittest.TestCase):

@@ -3,13 +3,17 @@ its prompt can be edited, and that its clients find who leads."""
 
 import argparse
 import asyncio
+import itertools
 import pathlib
 import socket
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
+from conclave.common import ports
 from conclave.demo import __main__ as demo
+from conclave.demo import cluster
 from conclave.demo import screen as demo_screen
 from conclave.demo.client import Line, Whom
 from conclave.demo.cluster import BadFolder, Folder
@@ -167,6 +171,19 @@ class Finding(unittest.TestCase):
                     await Line("{}:{}".format(*address)).ask(1, "PING")
 
             asyncio.run(asyncio.wait_for(connect(), 60))
+
+
+class Ports(unittest.TestCase):
+    def test_the_nodes_own_ports_avoid_the_chosen_ones(self):
+        def blocks():
+            for first in itertools.count(20_000, 128):
+                yield ports.PortBlock(mock.Mock(), first)
+
+        for port in range(19_850, 20_300, 7):
+            with mock.patch.object(ports, "claim", side_effect=blocks()):
+                block = cluster._claim_block(9, port)
+            self.assertFalse({block.first, *block.ports} & {
+                *range(port - 1, port + 9), *range(port + 99, port + 109)}, port)
 
 
 class Labs(unittest.TestCase):

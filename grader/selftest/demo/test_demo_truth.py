@@ -55,6 +55,7 @@ class Truth(unittest.TestCase):
             "it is a sample",
         )
         self.assertIn("none was lost", demo.do("load 0"))
+        self.assertEqual(demo.page["alarm"], "")
         wait_until(
             lambda: not demo.page["is_sample"], "all messages are shown again"
         )

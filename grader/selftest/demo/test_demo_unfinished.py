@@ -151,6 +151,7 @@ class Unfinished(unittest.TestCase):
         wait_until(
             lambda: demo.status(1)["commit"] > 30, "later writes have followed"
         )
+        wait_until(lambda: "was 4 after 5" in demo.page["alarm"], "it is red")
         self.assertRegex(
             demo.do("load 0"), "LOST.* was 4 after 5 was acknowledged"
         )

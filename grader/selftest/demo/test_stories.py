@@ -47,6 +47,7 @@ class Stories(unittest.TestCase):
             demo.until("^The scenario has ended")
         demo.type("quit")
         self.assertEqual(demo.end(), 0)
+        self.assertNotIn("Safety rule", "\n".join(demo.said))
 
     def test_every_step_has_a_condition(self):
         self.assertGreaterEqual(len(LABS), 6)

@@ -1,0 +1,221 @@
+"""Notices the first broken safety rule, for the demo's red line.
+
+The grader's checks see the proxy's frames and the nodes' acts. The prompt and
+the load compare their reads with their acknowledged writes. Any other client
+may write the same keys, so a key is checked only while the applied entries
+show no other write to it.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+import time
+from dataclasses import dataclass
+from typing import Any, Callable, Dict, Iterable, List, Optional
+
+from ..common.resp import RespError
+from ..course.spec import Lab
+from ..observed import acts
+from ..observed._running import ActsFile, RunningChecks
+from ..observed.frames import Frame
+from ..observed.record import APPLY, Act, Violation
+from .client import Request
+from .cluster import DemoCluster, group_of
+from .lab import LabDemo
+from .load import PREFIX
+from .words import shown
+
+_MAX_KEYS = 100  # whose typed writes are remembered
+_MAX_UNSEEN = 100  # entries in a row that the shortening of a file may hide
+_MAX_TEXT = 40  # characters of a command or a value
+# The labs whose code can break a rule. For other rules, it is every lab.
+_OF_VOTES = "election", "persistence", "membership"
+_SUSPECTS = {
+    "election-safety": _OF_VOTES,
+    "vote-once": _OF_VOTES,
+    "apply-order": ("replication", "persistence"),
+    "state-machine-safety": (*_OF_VOTES, "replication"),
+}
+_READ_RULE = "a read returns the latest acknowledged write"
+
+
+@dataclass(eq=False)
+class Write:
+    """A typed one."""
+
+    words: List[str]
+    entries: int = 0  # that may have written its key while it was in flight
+    value: Optional[bytes] = None  # that it left
+
+
+class TypedWrites:
+    """What the prompt knows about the keys that it wrote."""
+
+    def __init__(self) -> None:
+        self.latest: Dict[str, Write] = {}
+        self.in_flight: List[Write] = []
+
+    def applied(self, writes: Optional[List[str]]) -> None:
+        """Takes an entry's writing commands; None if they are unknown."""
+
+        def may_write(key: str) -> bool:
+            # A long command's text may omit some of its keys.
+            return writes is None or any(
+                f" {key} " in f" {text} " or text.count(" ") > 3
+                for text in writes
+            )
+
+        for key in list(filter(may_write, self.latest)):
+            del self.latest[key]
+        for write in self.in_flight:
+            write.entries += may_write(write.words[1])
+
+    def end(self, write: Write, reply: Any) -> None:
+        self.in_flight.remove(write)
+        name, key, *rest = write.words
+        if name.upper() == "SET" and len(rest) == 1 and reply == b"OK":
+            write.value = rest[0].encode()
+        elif name.upper() in ("INCR", "INCRBY") and isinstance(reply, int):
+            write.value = b"%d" % reply
+        elif name.upper() != "DEL" or not isinstance(reply, int):
+            return
+        if write.entries <= 1:  # Any other entry may have come after its own.
+            self.latest[key] = write
+        if len(self.latest) > _MAX_KEYS:
+            del self.latest[next(iter(self.latest))]
+
+
+class Safety:
+    def __init__(
+        self,
+        lab: Lab,
+        demo: LabDemo,
+        cluster: DemoCluster,
+        on_alarm: Callable[[str], None],
+    ):
+        self.alarm = ""
+        self.is_load_disturbed = False  # another client may have its keys
+        self._stages = [name for name in lab.stages if name != "rpc"]
+        self._demo = demo
+        self._cluster = cluster
+        self._on_alarm = on_alarm
+        self._groups = {
+            node: group_of(node, demo.group_size) for node in cluster.ids
+        }
+        self._checks = RunningChecks(self._groups)
+        self._files = {
+            node: ActsFile(cluster.folder.path / f"node-{node}" / acts.FILE)
+            for node in cluster.ids
+            if "election" in lab.stages
+        }
+        self._highest = dict.fromkeys(self._groups.values(), 0)  # applied
+        self._typed = TypedWrites()
+        self._checks_prompt = "kv" in lab.stages
+
+    def take_frame(self, frame: Frame) -> None:
+        if self._files:
+            self._report(self._checks.check_frame(frame))
+
+    def take_acts(self) -> None:
+        """Afterwards, the entries behind every reply so far have been seen."""
+        for node, file in self._files.items():
+            done = file.read()
+            self._report(self._checks.check_acts(node, done))
+            for act in done:
+                if act.kind == APPLY:
+                    self._take_entry(self._groups[node], act)
+            process = self._cluster.nodes[node].process
+            if process and process.ready.done() and file.shorten():
+                self._checks.skip_acts(node)
+
+    def _take_entry(self, group: int, act: Act) -> None:
+        unseen = act.index - self._highest[group] - 1
+        if unseen < 0:
+            return
+        self._highest[group] = act.index
+        if not act.size and unseen <= _MAX_UNSEEN:
+            return
+        commands = self._demo.entry(act.head) if unseen <= _MAX_UNSEEN else []
+        harmless = "SESSION", "TIME", *self._demo.reads
+        is_known = act.size == len(act.head) and all(
+            key or text.partition(" ")[0].upper() in harmless
+            for text, key in commands
+        )
+        writes = [text for text, key in commands if key]
+        self._typed.applied(writes if commands and is_known else None)
+        # The load's own entries start with a read.
+        if not commands or commands[0][1] and PREFIX in commands[0][0]:
+            self.is_load_disturbed = True
+
+    def begin_load(self) -> None:
+        self.take_acts()
+        self.is_load_disturbed = False
+
+    def take_loss(self, loss: str) -> None:
+        """Takes the load's evidence. Other labs' stores may lose writes."""
+        if loss and {"kv", "register"} & set(self._stages):
+            self.take_acts()
+            if not self.is_load_disturbed:
+                self._report([Violation(0, 1, "", _READ_RULE, loss)])
+
+    def follow(self, request: Request) -> Callable[[Any], None]:
+        """Call this before a typed command is sent. Pass the reply, or an
+        error if there is none, to the function that it returns."""
+        words = list(request.words)
+        name, key = words[0].upper(), "".join(words[1:2])
+        self.take_acts()
+        if name == "READONLY":  # Such a connection asks for stale reads.
+            self._checks_prompt = False
+        if name not in self._demo.reads and (
+            PREFIX in " ".join(words) or name.startswith("FLUSH")
+        ):
+            self.is_load_disturbed = True
+        write = Write(words)
+        if name in self._demo.writes and words[1:]:
+            self._typed.in_flight.append(write)
+        written = self._typed.latest.get(key)
+
+        def finish(reply: Any) -> None:
+            node = request.node
+            self.take_acts()
+            if write in self._typed.in_flight:
+                self._typed.end(write, reply)
+            elif (
+                self._checks_prompt
+                and name == "GET"
+                and written
+                and written is self._typed.latest.get(key)
+                and not isinstance(reply, RespError)
+                and reply not in (written.value, b"QUEUED")
+            ):
+                seen = (
+                    f"`{shlex.join(words)[:_MAX_TEXT]}` at node {node} "
+                    f"returned {shown(reply)[:_MAX_TEXT]} after "
+                    f"`{shlex.join(written.words)[:_MAX_TEXT]}` was "
+                    "acknowledged"
+                )
+                self._report([Violation(0, node, "", _READ_RULE, seen)])
+
+        return finish
+
+    def _report(self, violations: Iterable[Violation]) -> None:
+        for violation in violations:
+            if not self.alarm:
+                self.alarm = (
+                    f"Safety rule broken at {time.strftime('%H:%M:%S')}: "
+                    f"{violation.expected}. Seen: {violation.observed}. "
+                    f"To find the bug, run `{self._grade(violation)}`."
+                )
+                self._on_alarm(self.alarm)
+
+    def _grade(self, violation: Violation) -> str:
+        suspects = _SUSPECTS.get(violation.rule, self._stages)
+        words = ["grader/grade"]
+        words += [name for name in self._stages if name in suspects]
+        authors = self._cluster.folder.authors
+        author = authors[(violation.node - 1) % len(authors)]
+        path = os.path.relpath(author)
+        if path != "labs":
+            words += ["--submission", min(path, author, key=len)]
+        return shlex.join(words)
