@@ -8,8 +8,8 @@ from typing import Collection, Iterator, List, Sequence
 
 from basics import lab_names
 from conclave.common.failure import GraderError
-from conclave.course import (discover, frozen_tests, kit, official, own_labs, releases,
-                             syllabus)
+from conclave.course import (discover, frozen_tests, kit, official, own_labs,
+                             releases, syllabus)
 from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
 from conclave.submissions import older
@@ -45,7 +45,8 @@ def before_grading(plan: CourseFile, labs: Sequence[str]) -> List[str]:
         courses = discover.load_all(ROOT / "labs", labs)
         every = frozen_tests.of_kit(ROOT, plan.kit, courses)
         if plan.hidden:
-            every = frozen_tests.with_hidden(ROOT, plan.kit, ROOT / "solution" / "hidden", every)
+            every = frozen_tests.with_hidden(
+                ROOT, plan.kit, ROOT / "solution" / "hidden", every)
         graded = older.graded(ROOT, plan.kit, syllabus.apply(
             plan, every, hidden=bool(plan.hidden)))
     except (GraderError, official.BadOfficial, older.BadKit):
@@ -95,8 +96,9 @@ def _removed_points(plan: CourseFile, defined: Course) -> Iterator[str]:
         return
     for section in plan.sections_of(defined.lab.name):
         for name in syllabus.removed(section.points, defined):
-            yield (f"[lab {section.title}] gives points to {name}, which this kit no longer "
-                   "grades; remove that entry, or set `kit` to keep the earlier tests")
+            yield (f"[lab {section.title}] gives points to {name}, which this "
+                   "kit no longer grades; remove that entry, or set `kit` to "
+                   "keep the earlier tests")
 
 
 def _overridden_points(plan: CourseFile, defined: Course, graded: Course

@@ -94,7 +94,8 @@ def _ungraded_parts(graded: store.Graded, plan: CourseFile, section: Assignment
     if not parts or str(graded.meta.get("options")).endswith(digest):
         return set()
     try:
-        courses = syllabus.apply(plan, frozen_tests.load_all(_LABS.parent, plan.kit))
+        courses = syllabus.apply(plan,
+                                 frozen_tests.load_all(_LABS.parent, plan.kit))
     except (BadCourse, GraderError):  # Grading reports these errors.
         return set()
     wanted = {course.lab.name: set(course.points()) for course in courses}

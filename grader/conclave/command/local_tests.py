@@ -10,9 +10,11 @@ from ..course import course_file, discover, frozen_tests, syllabus
 from .mine import with_own_tests
 
 
-def load(root: pathlib.Path, kit: Optional[str] = None) -> List[discover.Course]:
+def load(root: pathlib.Path,
+         kit: Optional[str] = None) -> List[discover.Course]:
     """The labs' tests, the course's and the student's own. `kit` overrides the
     course file's. Raises BadOwnTest, BadOfficial and GraderError."""
     plan = course_file.find(root)
     plan = replace(plan, kit=kit or plan.kit)
-    return with_own_tests(root, syllabus.apply(plan, frozen_tests.load_all(root, plan.kit)))
+    return with_own_tests(
+        root, syllabus.apply(plan, frozen_tests.load_all(root, plan.kit)))

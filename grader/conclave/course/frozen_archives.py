@@ -31,11 +31,15 @@ def of_lab(directory: pathlib.Path, folder: str) -> List[pathlib.Path]:
                   key=lambda path: kit_order(path.parent.name))
 
 
-def find(directory: pathlib.Path, folder: str, number: str) -> Optional[pathlib.Path]:
-    """The archive for a released kit, or None if no kit has released the lab."""
+def find(directory: pathlib.Path, folder: str,
+         number: str) -> Optional[pathlib.Path]:
+    """The archive for a released kit, or None if no kit has released the
+    lab."""
     archives = of_lab(directory, folder)
-    earlier = [path for path in archives if kit_order(path.parent.name) <= kit_order(number)]
-    return (earlier or archives[:1] or [None])[-1]
+    for path in reversed(archives):
+        if kit_order(path.parent.name) <= kit_order(number):
+            return path
+    return archives[0] if archives else None
 
 
 def read(archive: pathlib.Path) -> Dict[str, bytes]:
@@ -48,15 +52,18 @@ def read(archive: pathlib.Path) -> Dict[str, bytes]:
                 if file is not None:
                     files[os.path.basename(member.name)] = file.read()
     except (tarfile.TarError, EOFError, OSError, zlib.error) as error:
-        raise GraderError(f"{archive} is damaged ({error}); install the kit again") from None
+        raise GraderError(
+            f"{archive} is damaged ({error}); install the kit again") from None
     return files
 
 
 def unpacked(archive: pathlib.Path) -> pathlib.Path:
-    """A private directory with the archive's files. It is in the build directory,
-    where Python can cache their bytecode, or else it lasts as long as this process."""
+    """A private directory with the archive's files. It is in the build
+    directory, where Python can cache their bytecode, or else it lasts as long
+    as this process."""
     digest = hashlib.sha256(archive.read_bytes()).hexdigest()[:8]
-    name = f"{archive.parent.name}-{archive.name.removesuffix(SUFFIX)}-{digest}"
+    folder = archive.name.removesuffix(SUFFIX)
+    name = f"{archive.parent.name}-{folder}-{digest}"
     try:
         build = _ROOT / (os.environ.get("BUILD") or "build")
         directory = _unpack(archive, build / "frozen" / name)
@@ -72,7 +79,8 @@ def _temporary() -> tempfile.TemporaryDirectory[str]:
 
 
 def _unpack(archive: pathlib.Path, directory: pathlib.Path) -> pathlib.Path:
-    """Concurrent grades see either no directory or a whole one. Raises OSError."""
+    """Concurrent grades see either no directory or a whole one. Raises
+    OSError."""
     if not directory.exists():
         directory.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=directory.parent) as scratch:

@@ -18,18 +18,20 @@ from basics.lab_names import name_of
 from . import discover, frozen_archives, kit, official
 from .discover import Course
 
-_TEST_NAME = re.compile(r"^@.*?^(?:async )?def (\w+)", re.MULTILINE | re.DOTALL)
+_TEST_NAME = re.compile(r"^@.*?^(?:async )?def (\w+)",
+                        re.MULTILINE | re.DOTALL)
 
 
-def load_all(root: pathlib.Path, version: Optional[str], names: Sequence[str] = ()
-             ) -> List[Course]:
+def load_all(root: pathlib.Path, version: Optional[str],
+             names: Sequence[str] = ()) -> List[Course]:
     """discover.load_all() for the kit `version`. None means today's kit."""
     return of_kit(root, version, discover.load_all(root / "labs", names))
 
 
-def of_kit(root: pathlib.Path, version: Optional[str], courses: Sequence[Course]
-           ) -> List[Course]:
-    """Takes today's labs, and returns them with the tests of the kit `version`."""
+def of_kit(root: pathlib.Path, version: Optional[str],
+           courses: Sequence[Course]) -> List[Course]:
+    """Takes today's labs, and returns them with the tests of the kit
+    `version`."""
     number = _released(root, version)
     needed = {stage for course in courses for stage in course.lab.stages}
     frozen = {}
@@ -37,10 +39,12 @@ def of_kit(root: pathlib.Path, version: Optional[str], courses: Sequence[Course]
         folder = path.relative_to(root / "labs").parts[0]
         if name_of(folder) not in needed:
             continue
-        archive = number and frozen_archives.find(root / "handout" / "older", folder, number)
+        archive = number and frozen_archives.find(root / "handout" / "older",
+                                                  folder, number)
         if archive:
-            frozen[folder] = discover.load(path, frozen_archives.unpacked(archive))
-        elif _is_frozen(folder):  # An earlier call has replaced today's modules.
+            frozen[folder] = discover.load(path,
+                                           frozen_archives.unpacked(archive))
+        elif _is_frozen(folder):  # An earlier call has replaced the modules.
             discover.load(path)
     return [_with_newer_tests(frozen[course.lab.folder], course)
             if course.lab.folder in frozen else course for course in courses]
@@ -53,7 +57,8 @@ def _released(root: pathlib.Path, version: Optional[str]) -> str:
 
 
 def _is_frozen(folder: str) -> bool:
-    file = getattr(sys.modules.get(discover.package_of(folder)), "__file__", None)
+    package = sys.modules.get(discover.package_of(folder))
+    file = getattr(package, "__file__", None)
     return file is not None and f"/{folder}/" not in file
 
 
@@ -64,20 +69,26 @@ def _with_newer_tests(frozen: Course, today: Course) -> Course:
     new_names = {test.name for test in (*today.tests, *today.lab.checks)}
     tests = [test for test in today.tests
              if test.name not in old_names and test.part in frozen.lab.parts]
-    checks = [replace(check, in_steps=check.name in new_names) for check in frozen.lab.checks]
-    checks += [replace(check, part=check.part if check.part in frozen.lab.parts else "")
-               for check in today.lab.checks if check.name not in old_names]
-    return Course(replace(frozen.lab, checks=tuple(checks)), (*frozen.tests, *tests))
+    checks = [replace(check, in_steps=check.name in new_names)
+              for check in frozen.lab.checks]
+    for check in today.lab.checks:
+        if check.name not in old_names:
+            has_part = check.part in frozen.lab.parts
+            checks.append(check if has_part else replace(check, part=""))
+    return Course(replace(frozen.lab, checks=tuple(checks)),
+                  (*frozen.tests, *tests))
 
 
-def with_hidden(root: pathlib.Path, version: Optional[str], directory: pathlib.Path,
+def with_hidden(root: pathlib.Path, version: Optional[str],
+                directory: pathlib.Path,
                 courses: Sequence[Course]) -> List[Course]:
     """official.with_hidden() for labs that of_kit() has returned."""
     number = _released(root, version)
     result = []
     live = []
     for course in courses:
-        archive = number and frozen_archives.find(directory / "older", course.lab.folder, number)
+        archive = number and frozen_archives.find(directory / "older",
+                                                  course.lab.folder, number)
         if archive:
             result.append(_with_frozen_hidden(directory, archive, course))
         else:
@@ -87,16 +98,20 @@ def with_hidden(root: pathlib.Path, version: Optional[str], directory: pathlib.P
     return sorted(result, key=lambda course: order.index(course.lab.folder))
 
 
-def _with_frozen_hidden(directory: pathlib.Path, archive: pathlib.Path, course: Course
-                        ) -> Course:
+def _with_frozen_hidden(directory: pathlib.Path, archive: pathlib.Path,
+                        course: Course) -> Course:
     """Keeps the tests that an instructor has added to the kit's hidden tests.
     The file `catches` names the kit's own."""
-    frozen = discover.with_file(frozen_archives.unpacked(archive) / "tests.py", course, True)
-    path, catches = directory / course.lab.folder / "tests.py", directory / "catches"
+    frozen = discover.with_file(
+        frozen_archives.unpacked(archive) / "tests.py", course, True)
+    path = directory / course.lab.folder / "tests.py"
+    catches = directory / "catches"
     if not (path.is_file() and catches.is_file()):
         return frozen
     known = {test.name for test in frozen.tests}
-    known.update(re.findall(rf" {course.lab.name}/(\w+)", catches.read_text(encoding="utf-8")))
+    known.update(
+        re.findall(rf" {course.lab.name}/(\w+)",
+                   catches.read_text(encoding="utf-8")))
     if known.issuperset(_TEST_NAME.findall(path.read_text(encoding="utf-8"))):
         return frozen
     added = [test for test in discover.with_file(path, course, True).tests

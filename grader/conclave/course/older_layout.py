@@ -63,7 +63,8 @@ class _LostModules(_OldNames):
 
     def exec_module(self, module: ModuleType) -> None:
         package, _, name = module.__name__.rpartition(".")
-        sys.modules[module.__name__] = next(_frozen_modules(package, name.removeprefix(PREFIX)))
+        sys.modules[module.__name__] = next(
+            _frozen_modules(package, name.removeprefix(PREFIX)))
 
 
 sys.meta_path.insert(0, _OldNames())
@@ -71,11 +72,14 @@ sys.meta_path.append(_LostModules())
 
 
 def _frozen_modules(package: str, *names: str) -> Iterator[ModuleType]:
-    """Imports a lab's modules of these names from each release, newest first."""
+    """Imports a lab's modules of these names from each release, newest
+    first."""
     lab = package.removeprefix(_LAB)
-    for archive in reversed(frozen_archives.of_lab(_OLDER, lab.replace("_", "-"))):
+    for archive in reversed(
+            frozen_archives.of_lab(_OLDER, lab.replace("_", "-"))):
         directory = frozen_archives.unpacked(archive)
-        frozen = ModuleType(f"conclave_frozen_{archive.parent.name.replace('.', '_')}_{lab}")
+        frozen = ModuleType(
+            f"conclave_frozen_{archive.parent.name.replace('.', '_')}_{lab}")
         frozen.__path__ = [str(directory)]
         sys.modules.setdefault(frozen.__name__, frozen)
         for name in names:
@@ -94,7 +98,8 @@ def add_files(package: ModuleType, lab: pathlib.Path) -> None:
         if parent == package.__name__:
             vars(package).setdefault(PREFIX + last, module)
             if module.__name__ == name:
-                vars(module).setdefault("__getattr__", partial(_lost_name, name))
+                vars(module).setdefault("__getattr__",
+                                        partial(_lost_name, name))
     known = getattr(package, "FILES", ())
     added = (importlib.import_module(f"{package.__name__}.{name}")
              for name in _added(lab))
@@ -102,7 +107,8 @@ def add_files(package: ModuleType, lab: pathlib.Path) -> None:
 
 
 def _lost_name(module: str, name: str) -> Any:
-    """Looks up a name that a module lacks. Kit 1.10 kept such names in retired.py."""
+    """Looks up a name that a module lacks. Kit 1.10 kept such names in
+    retired.py."""
     package, _, last = module.rpartition(".")
     if not name.startswith("__") and name not in ("FILES", "conclave_test"):
         for frozen in _frozen_modules(package, last, "retired"):

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
-from typing import Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import (Dict, Iterable, List, Mapping, Optional, Sequence, Set,
+                    Tuple)
 
 from . import kit, releases
 from .spec import Lab, Test, kit_order
@@ -75,7 +76,8 @@ class OlderTests:
 
     def released_names(self, lab: str) -> Set[str]:
         """The names of the tests that any released kit had in a lab."""
-        return {name for number in self._all for name in self._lines(number, "tests").get(lab, {})}
+        return {name for number in self._all
+                for name in self._lines(number, "tests").get(lab, {})}
 
     def newer_checks(self, lab: Lab) -> List[Test]:
         """The lab's checks that the chosen kit did not have."""

@@ -14,7 +14,8 @@ from typing import List, Optional, Set, Tuple
 
 from basics.lab_names import name_of
 
-from ..course import discover, frozen_tests, schedule, self_study, syllabus, tasks
+from ..course import (discover, frozen_tests, schedule, self_study, syllabus,
+                      tasks)
 from ..course.course_file import CourseFile
 from ..course.places import Function
 from ..course.spec import SIM

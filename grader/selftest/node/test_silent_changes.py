@@ -68,21 +68,25 @@ class ThreeNodes(Nodes):
                        config=self.configure("\nsessions_max 100"))
 
     def test_a_refused_start_records_no_settings(self):
-        """The node itself refuses the group, and the leader refuses sessions_max."""
+        """The node itself refuses the group, and the leader refuses
+        sessions_max."""
         with self.cluster:
             self.ask("SET", "paid", "yes")
             self.cluster.stop(3)
             (self.where / "3/.settings").unlink(missing_ok=True)
             self.ask("SET", "paid", "twice")
             text = (self.where / "cluster.conf").read_text()
-            for wrong, message in (
-                    (text.replace("node 3 ", "node 3 group=2 "), "created with the voters"),
-                    (text + "\nsessions_max 100\n", "and the leader")):
+            for wrong, message in ((text.replace("node 3 ", "node 3 group=2 "),
+                                    "created with the voters"),
+                                   (text + "\nsessions_max 100\n",
+                                    "and the leader")):
                 (self.where / "wrong.conf").write_text(wrong)
-                self.fails(message, "--id", 3, "--data", 3, config="wrong.conf")
+                self.fails(message, "--id", 3, "--data", 3,
+                           config="wrong.conf")
                 self.assertFalse((self.where / "3/.settings").exists())
             self.cluster.start(3)
-            wait_until((self.where / "3/.settings").exists, "node 3 records its settings")
+            wait_until((self.where / "3/.settings").exists,
+                       "node 3 records its settings")
 
     def test_a_damaged_snapshot_is_not_sent(self):
         """Both possible leaders have a damaged byte in a later chunk."""

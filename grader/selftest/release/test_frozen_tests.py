@@ -1,4 +1,5 @@
-"""Earlier kits are graded with frozen tests, and today's tests have no older form."""
+"""Earlier kits are graded with frozen tests, and today's tests have no older
+form."""
 
 import importlib
 import os
@@ -22,6 +23,13 @@ SLOW = 10
 
 FROZEN = {path.parent.name for path in ROOT.glob("handout/older/*/*.tar.gz")}
 HIDDEN = ROOT / "solution" / "hidden"
+FROZEN_IMPORTS = """
+import pathlib, sys
+from conclave.course import discover, official
+labs = discover.load_all(pathlib.Path("../labs"))
+official.with_hidden(pathlib.Path("../solution/hidden"), labs)
+print([name for name in sys.modules if name.startswith("conclave_frozen")])
+"""
 ADDED = '''
 
 @test("The instructor's test", points=1, part="A")
@@ -35,9 +43,10 @@ def source_of(test):
 
 
 def listing(tree, *args):
-    return subprocess.check_output(
-        [sys.executable, tree / "grader/grade", "--list", "--hidden", tree / "solution/hidden",
-         *args], text=True)
+    return subprocess.check_output([
+        sys.executable, tree / "grader/grade", "--list", "--hidden",
+        tree / "solution/hidden", *args
+    ], text=True)
 
 
 class FrozenTests(unittest.TestCase):
@@ -47,38 +56,45 @@ class FrozenTests(unittest.TestCase):
 
     def test_todays_tests_neither_ask_for_the_kit_nor_use_frozen_code(self):
         for path in (*ROOT.glob("labs/*/tests/*.py"), *HIDDEN.glob("*/*.py")):
-            self.assertNotRegex(path.read_text(), r"kit_at_least|before=\{|spec\.kit", str(path))
-        program = ("import sys, pathlib; from conclave.course import discover, official\n"
-                   "official.with_hidden(pathlib.Path('../solution/hidden'),"
-                   " discover.load_all(pathlib.Path('../labs')))\n"
-                   "print([name for name in sys.modules if name.startswith('conclave_frozen')])")
-        self.assertEqual(subprocess.check_output(
-            [sys.executable, "-c", program], cwd=ROOT / "grader", text=True), "[]\n")
+            self.assertNotRegex(path.read_text(),
+                                r"kit_at_least|before=\{|spec\.kit", str(path))
+        self.assertEqual(
+            subprocess.check_output([sys.executable, "-c", FROZEN_IMPORTS],
+                                    cwd=ROOT / "grader", text=True), "[]\n")
 
     def test_the_archives_hold_the_released_commits_tests(self):
         self.assertIn("1.10", FROZEN)
         for number in FROZEN:
-            released_tree(WITH_COURSE_FILES[number])  # This needs the git history.
-            for path, tests in freeze.released_tests(number, WITH_COURSE_FILES[number]).items():
+            released_tree(
+                WITH_COURSE_FILES[number])  # This needs the git history.
+            for path, tests in freeze.released_tests(
+                    number, WITH_COURSE_FILES[number]).items():
                 archive = frozen_archives.find(
-                    path.parents[1], path.name.removesuffix(frozen_archives.SUFFIX), number)
+                    path.parents[1],
+                    path.name.removesuffix(frozen_archives.SUFFIX), number)
                 self.assertTrue(frozen_archives.read(archive) == tests, path)
 
     def test_a_kit_lists_what_its_release_listed(self):
         tree = released_tree(WITH_COURSE_FILES["1.10"])
         self.assertEqual(listing(ROOT, "--kit", "1.10"), listing(tree))
-        self.assertEqual(listing(ROOT, "--kit", "1.5"), listing(tree, "--kit", "1.5"))
+        self.assertEqual(listing(ROOT, "--kit", "1.5"),
+                         listing(tree, "--kit", "1.5"))
 
-    def test_a_release_stores_only_changed_labs_and_always_the_same_bytes(self):
-        for number, text in ("1.10", b"first"), ("1.11", b"first"), ("1.12", b"second"):
-            freeze.freeze(self.top / number / "1-rpc.tar.gz", {"tests.py": text})
+    def test_a_release_stores_only_changed_labs_and_always_the_same_bytes(
+            self):
+        for number, text in ("1.10", b"first"), ("1.11",
+                                                 b"first"), ("1.12",
+                                                             b"second"):
+            freeze.freeze(self.top / number / "1-rpc.tar.gz",
+                          {"tests.py": text})
         found = [frozen_archives.find(self.top, "1-rpc", number).parent.name
                  for number in ("1.0", "1.10", "1.11", "1.12", "1.13")]
         self.assertEqual(found, ["1.10", "1.10", "1.10", "1.12", "1.12"])
         self.assertIsNone(frozen_archives.find(self.top, "50-auction", "1.10"))
         again = self.top / "other" / "1.10" / "1-rpc.tar.gz"
         freeze.freeze(again, {"tests.py": b"first"})
-        self.assertEqual(again.read_bytes(), (self.top / "1.10/1-rpc.tar.gz").read_bytes())
+        self.assertEqual(again.read_bytes(),
+                         (self.top / "1.10/1-rpc.tar.gz").read_bytes())
 
     def test_every_frozen_module_loads_and_todays_come_back(self):
         today = discover.load_all(ROOT / "labs")
@@ -87,21 +103,28 @@ class FrozenTests(unittest.TestCase):
             self.assertNotIn(ROOT / "labs", source_of(course.tests[0]).parents)
             self.assertNotIn(HIDDEN, source_of(course.tests[-1]).parents)
             package = sys.modules[discover.package_of(course.lab.folder)]
-            for path in pathlib.Path(package.__file__).parent.glob("[a-z]*.py"):
+            for path in pathlib.Path(
+                    package.__file__).parent.glob("[a-z]*.py"):
                 importlib.import_module(f"{package.__name__}.{path.stem}")
-        self.assertEqual(frozen_tests.of_kit(ROOT, kit.number(ROOT), today), today)
+        self.assertEqual(frozen_tests.of_kit(ROOT, kit.number(ROOT), today),
+                         today)
         words = importlib.import_module("conclave_lab_2_election.words")
-        self.assertEqual(words.__file__, str(ROOT / "labs/2-election/tests/words.py"))
+        self.assertEqual(words.__file__,
+                         str(ROOT / "labs/2-election/tests/words.py"))
 
     def test_steps_keep_todays_checks_under_a_pin(self):
         *_, today = discover.load_all(ROOT / "labs", ["election"])
         gone, *kept = today.lab.checks
         checks = (*kept, replace(gone, name="newer"))
         pinned, = frozen_tests.of_kit(
-            ROOT, "1.10", [Course(replace(today.lab, checks=checks), today.tests)])
+            ROOT, "1.10",
+            [Course(replace(today.lab, checks=checks), today.tests)])
         directory = ROOT / "labs" / today.lab.folder
-        in_steps = {test.name for task in tasks.of_lab(directory)
-                    for test in tasks.tests_of(directory, task, pinned.lab.checks)}
+        in_steps = {
+            test.name
+            for task in tasks.of_lab(directory)
+            for test in tasks.tests_of(directory, task, pinned.lab.checks)
+        }
         self.assertEqual(in_steps, {check.name for check in checks})
         self.assertIn(gone.name, [check.name for check in pinned.lab.checks])
 
@@ -111,8 +134,10 @@ class FrozenTests(unittest.TestCase):
             file.write(ADDED)
 
         def last_test():
-            return frozen_tests.with_hidden(ROOT, "1.9", self.top / "hidden", frozen_tests.load_all(
-                ROOT, "1.9", ["election"]))[-1].tests[-1].name
+            return frozen_tests.with_hidden(
+                ROOT, "1.9", self.top / "hidden",
+                frozen_tests.load_all(ROOT, "1.9",
+                                      ["election"]))[-1].tests[-1].name
 
         self.assertEqual(last_test(), "added_by_hand")
         with open(self.top / "hidden/catches", "a") as file:
@@ -121,12 +146,17 @@ class FrozenTests(unittest.TestCase):
 
     def test_no_write_access_is_needed(self):
         (self.top / "file").touch()
-        with mock.patch.dict(os.environ, BUILD=str(self.top / "file" / "build")):
+        with mock.patch.dict(os.environ,
+                             BUILD=str(self.top / "file" / "build")):
             course, = frozen_tests.load_all(ROOT, "1.10", ["rpc"])
         self.assertIn("cv-frozen-", str(source_of(course.tests[0])))
 
     def test_a_package_has_only_its_labs_public_archives(self):
-        package = files.package(ROOT, discover.load_all(ROOT / "labs"), last=2, is_local=True)
+        package = files.package(ROOT, discover.load_all(ROOT / "labs"), last=2,
+                                is_local=True)
         self.assertEqual(
-            sorted(name for name in package if "/older/1.10/" in name and name.endswith(".gz")),
-            [f"handout/older/1.10/{folder}.tar.gz" for folder in ("1-rpc", "2-election")])
+            sorted(name for name in package
+                   if "/older/1.10/" in name and name.endswith(".gz")), [
+                       f"handout/older/1.10/{folder}.tar.gz"
+                       for folder in ("1-rpc", "2-election")
+                   ])
