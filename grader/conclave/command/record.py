@@ -21,11 +21,11 @@ from ..common.failure import GraderError
 from ..course import course_file, frozen_tests, syllabus
 from ..course.official import BadOfficial
 from ..course.spec import SIM
-from ..debug import ROOT, Debugged
 from ..engine.verdict import EXIT_GRADER, EXIT_NOT_BUILT, EXIT_USAGE
 from ..submissions.build import NotBuilt, build_word
 from ..submissions.submission import BadSubmission, Submission
 from . import names
+from .debugged import ROOT, Debugged
 from .options import UsageError
 
 DIRECTORY = ROOT / "build" / "debugged-test"  # launch.json names it

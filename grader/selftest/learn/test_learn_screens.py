@@ -15,9 +15,10 @@ from conclave.common.failure import NOT_RUN, PASSED
 from conclave.course import results, starters, tasks
 from conclave.course.course_file import CourseFile
 from conclave.learn import (changes_page, hint_page, main, notices, programs,
-                            screen, task_page, worker)
+                            screen, task_page)
 from conclave.learn.after_grade import next_step
 from conclave.learn.check import Outcome
+from conclave.learn_worker import JsonReport
 from conclave.learn.progress import Progress
 from conclave.learn.session import Session
 from conclave.reports.report import Report
@@ -144,7 +145,7 @@ class Guidance(WithLabs):
         grade = results.Grade(seed=1, submission="", labs=[results.LabResult(
             "election", "Lab 2", {}, [results.Run("own", tests)],
             folder=ELECTION)])
-        report = worker.JsonReport.__new__(worker.JsonReport)
+        report = JsonReport.__new__(JsonReport)
         Report.__init__(report)
         outcome = report._outcome(grade)
         self.assertIn("it needs your own lab 1", "".join(outcome.problem))

@@ -4,6 +4,7 @@ so that whoever reads one never has to read what stands above it."""
 from __future__ import annotations
 
 import ast
+import functools
 import pathlib
 import re
 import unittest
@@ -66,32 +67,42 @@ def _headers(*tops: str) -> Dict[str, pathlib.Path]:
             if not {"uv", "selftest", "sim"} & set(path.parts)}
 
 
-def python_needs(name: str = "conclave") -> Needs:
-    """By import between the packages of grader/NAME. What is imported for
-    type hints alone does not count."""
+def python_needs(name: str = "") -> Needs:
+    """By import between the packages and modules directly in grader/NAME. What
+    is imported for type hints alone does not count."""
     top = ROOT / "grader" / name
+    prefix = (name,) if name else ()
     needs: Needs = {}
-    for path in top.glob("*/*.py"):
-        for node in _imports(ast.parse(path.read_text())):
-            package = ("." * node.level + (node.module or "")).split(".")
-            if node.level != 2:
-                continue
-            names = [package[2]] if package[2] else \
-                [one.name for one in node.names]
-            for name in names:
-                if (top / name).is_dir() and name != path.parent.name:
-                    needs.setdefault(path.parent.name, {}).setdefault(
-                        name, _shown(path))
+    for path in top.rglob("*.py"):
+        if "selftest" in path.parts or path == top / "__init__.py":
+            continue
+        own = path.relative_to(top).with_suffix("").parts[0]
+        for module in _imports_of(path):
+            other = module[len(prefix)] if module[:len(prefix)] == prefix != module else own
+            if other != own and ((top / other).is_dir() or (top / f"{other}.py").is_file()):
+                needs.setdefault(own, {}).setdefault(other, _shown(path))
     return needs
 
 
-def _imports(tree: ast.AST) -> Iterator[ast.ImportFrom]:
+@functools.lru_cache(maxsize=None)
+def _imports_of(path: pathlib.Path) -> List[Tuple[str, ...]]:
+    package = path.relative_to(ROOT / "grader").parts[:-1]
+    return list(_imports(ast.parse(path.read_text()), package))
+
+
+def _imports(tree: ast.AST, package: Tuple[str, ...]) -> Iterator[Tuple[str, ...]]:
+    """The absolute names that a module of `package` imports, split at the dots."""
     for node in ast.iter_child_nodes(tree):
         if isinstance(node, ast.If) and "TYPE_CHECKING" in ast.dump(node.test):
             continue
-        if isinstance(node, ast.ImportFrom):
-            yield node
-        yield from _imports(node)
+        if isinstance(node, ast.Import):
+            yield from (tuple(alias.name.split(".")) for alias in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            base = package[:len(package) + 1 - node.level] if node.level else ()
+            base += tuple(node.module.split(".")) if node.module else ()
+            yield from ((*base, alias.name) for alias in node.names)
+        if not isinstance(node, ast.expr):
+            yield from _imports(node, package)
 
 
 def _folder(path: pathlib.Path) -> str:
@@ -125,18 +136,23 @@ class Structure(unittest.TestCase):
                                     discover.stages_of(ROOT / "labs", lab))
 
     def test_packages_of_the_grader_need_each_other_in_one_direction(self):
-        needs = python_needs()
-        self.assertGreater(len(needs), 8)
-        self.assertEqual(circles(needs), [])
+        for name in "", "conclave", "classroom":
+            with self.subTest(f"grader/{name}"):
+                needs = python_needs(name)
+                if not name:  # The test of students' packages has this exception.
+                    needs["conclave"].pop("classroom")
+                self.assertGreater(len(needs), 6)
+                self.assertEqual(circles(needs), [])
 
     def test_classroom_packages_import_only_earlier_ones(self):
         order = ("common results intake roster grading marks reports "
                  "ledger gradebooks interviews bake_off").split()
-        needs = python_needs("classroom")
+        needs = {package: others for package, others in python_needs("classroom").items()
+                 if (ROOT / "grader/classroom" / package).is_dir()}
         self.assertEqual(sorted(needs), sorted(order[1:]))
         self.assertEqual([file for package, others in needs.items()
                           for other, file in others.items()
-                          if order.index(other) > order.index(package)], [])
+                          if other in order[order.index(package):]], [])
 
     def test_students_packages_do_not_import_staff_packages(self):
         staff = re.compile(r"(?m)^ *(from|import) (classroom|packing)\b")

@@ -17,17 +17,17 @@ import signal
 import sys
 from typing import Dict, List, Sequence
 
-from .. import cli
-from ..common.failure import GRADER_ERROR, NOT_BUILT, NOT_RUN
-from ..course import inputs, tasks
-from ..course.results import Grade, LabResult, TestResult
-from ..engine import suspects
-from ..processes import reaper
-from ..puzzles import catalog
-from ..reports import explanation, summary
-from ..reports.report import Report
-from . import prepare
-from .check import PREPARE, Outcome
+from . import cli
+from .common.failure import GRADER_ERROR, NOT_BUILT, NOT_RUN
+from .course import inputs, tasks
+from .course.results import Grade, LabResult, TestResult
+from .engine import suspects
+from .learn import prepare
+from .learn.check import PREPARE, Outcome
+from .processes import reaper
+from .puzzles import catalog
+from .reports import explanation, summary
+from .reports.report import Report
 
 # The fields of a report that the screen shows first, and those that it omits.
 _FIRST = ("rule", "expected", "actual", "measured", "cause", "waiting",
