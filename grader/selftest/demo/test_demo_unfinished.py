@@ -7,6 +7,7 @@ import tempfile
 import unittest
 
 from conclave.course import tasks
+from demo_driver import Bare
 from demo_truth import WatchedDemo
 from paths import ROOT
 from store_client import wait_until
@@ -33,6 +34,16 @@ INVITATIONS = {
         ["partition 1 2", "@1 sadd set a", "@3 sadd set b", "heal"],
         r"\(integer\) 1.*\(integer\) 1",
     ),
+}
+# Commands that the first round's store lacks, and the steps that they name.
+UNWRITTEN = {
+    "MGET k k": "kv/2a", "EXISTS k": "kv/2a", "DBSIZE": "kv/2a",
+    "DEL k": "kv/2b", "GETDEL k": "kv/2b", "FLUSHALL": "kv/2b",
+    "INCR k": "kv/2c", "APPEND k 2": "kv/2d", "SESSION": "kv/2e",
+    "SET k 2 NX": "kv/3a", "MSETNX other 2": "kv/3b", "TTL k": "kv/4a",
+    "SET other 2 PX 100": "kv/4a", "EXPIRE k 9 NX": "kv/4a",
+    "RENAME k other": "kv/4a", "EXPIRE k 9": "kv/4b",
+    "REQ 1 1 SET k 2": "kv/10a",
 }
 
 
@@ -86,7 +97,19 @@ class Unfinished(unittest.TestCase):
                 self.assertRegex(
                     demo.do(*lines), re.compile(pattern, re.DOTALL)
                 )
+                if step == "kv/1b":
+                    self.check_unwritten_commands(demo)
                 demo.kill()
+
+    def check_unwritten_commands(self, demo):
+        """These go to the leader directly, as those of redis-cli do."""
+        client = Bare(demo.addresses())
+        self.assertEqual(client.ask("SET", "k", "1"), ("+", "OK"))
+        for command, step in UNWRITTEN.items():
+            kind, text = client.once(*command.split())
+            self.assertEqual((kind, text.split()[-1]), ("-", step), command)
+        self.assertEqual(client.ask("GET", "k"), ("$", "1"))
+        client.stream.close()
 
     def test_only_typed_commands_reach_a_store_that_crashes_on_others(self):
         demo = self.start(

@@ -200,6 +200,12 @@ bool kv_lacks_room(void);
 /* Begins to look for that. */
 void kv_store_start(void);
 
+/* Checks the store's answers, which begin at the offset `start`, and marks those of
+ * unwritten commands (kv_stub.h). An extra or missing answer stops the node,
+ * because clients would receive the replies to other commands. */
+void kv_check_answers(const struct kv_command commands[], uint32_t count,
+                      struct buf *answers, size_t start, uint64_t old_version);
+
 /* How many calls of await_kv appended replies although they failed. The kit
  * discards those replies, and INFO shows the count. */
 uint64_t kv_stray_replies(void);

@@ -17,6 +17,7 @@
 #include "kv_ask.h"
 #include "kv_clock.h"
 #include "kv_expiry.h"
+#include "kv_stub.h"
 #include "map.h"
 #include "node.h"
 
@@ -148,6 +149,8 @@ static enum proposed await_known(struct plan *plan)
         kv_add(&nobody, &reads, KV_TTL, &plan->known[i].node.key, 1);
     }
     enum proposed proposed = kv_await(reads.all, reads.count, &answers);
+    if (proposed == PROPOSED_OK)
+        proposed = kv_stub_find(buf_span(&answers));
     struct wire_in in = wire_in(buf_span(&answers));
     for (uint32_t i = 0; i < plan->count && proposed == PROPOSED_OK; i++) {
         plan->known[i].version = get_kv_answer(&in).version;

@@ -24,6 +24,7 @@
 #include "kv_clock.h"
 #include "kv_front.h"
 #include "kv_pairs.h"
+#include "kv_stub.h"
 #include "node.h"
 #include "state.h"
 
@@ -47,9 +48,11 @@ static void read_here(const struct kv_command commands[], uint32_t count,
                       struct buf *answers)
 {
     uint64_t now_ms = kv_answered_ms = kv_now_ms();
+    size_t start = answers->len;
 
     for (uint32_t i = 0; i < count; i++)
         state_read(&commands[i], now_ms, answers);
+    kv_check_answers(commands, count, answers, start, last_version);
 }
 
 /* What a pair takes; allocators and the map's buckets come on top. */
@@ -323,6 +326,8 @@ static enum proposed await_flush(struct victims *victims, uint64_t *place)
     if (victims->count == 0)
         return await_sleep_us(1) == OK ? PROPOSED_OK : PROPOSED_CANCELLED;
     enum proposed proposed = kv_await(&command, 1, &ignored);
+    if (proposed == PROPOSED_OK)
+        proposed = kv_stub_find(buf_span(&ignored));
     buf_free(&ignored);
     return proposed;
 }

@@ -11,6 +11,7 @@
 #include "disk_room.h"
 #include "kv_ask.h"
 #include "kv_clock.h"
+#include "kv_stub.h"
 #include "node.h"
 
 void kv_put_null(const struct kv_ask *ask, struct buf *out)
@@ -82,7 +83,7 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
                    "LOST replica group %d does not answer; the command may or "
                    "may not take effect",
                    kv_below.silent_group);
-    } else {
+    } else if (!kv_stub_reply((int)proposed, out)) {
         boot_answer_refusal(out, proposed);
     }
     if (ask->request && proposed == PROPOSED_NOT_LEADER && leader != node_id())
@@ -118,7 +119,7 @@ bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
                         "reply; read them separately");
         return true;
     default:
-        return false;
+        return kv_stub_reply((int)answer->kind, out);
     }
 }
 

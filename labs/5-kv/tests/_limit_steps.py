@@ -25,7 +25,8 @@ async def _pair_changes(c: Cluster) -> int:
 async def _check_calls_pair_change(c: Cluster, *command: Any) -> None:
     """A snapshot would show the harm, but comes several steps later."""
     await leader(c)
-    await says(c, 1, b"OK", "SET", "a", "1", "PX", HOUR_MS)
+    # Before step 4a, this writes the key but returns an error.
+    await c.cmd(1, "SET", "a", "1", "PX", HOUR_MS)
     before = await _pair_changes(c)
     await c.cmd(1, *command)
     c.check(await _pair_changes(c) > before,
