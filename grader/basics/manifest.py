@@ -12,6 +12,8 @@ TESTS = "labs/.tests"  # "kit 1.5", then the course's graded public tests
 TODAY = ".today"       # in a lab with older headers: the newer kit's headers
 # The labs that start without a skeleton, with the skeleton's private headers.
 OPEN_LABS = "labs/.open"
+SELF_STUDY = ".self-study"  # exists unless the workspace belongs to a course
+SELF_STUDY_TEXT = b"This workspace is for self-study, and has model answers.\n"
 
 
 class Trouble(Exception):

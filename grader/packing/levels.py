@@ -65,6 +65,13 @@ def apply(files: Dict[str, Entry], root: pathlib.Path, plan: CourseFile
         files[OPEN_LABS] = Entry("".join(record).encode())
 
 
+def remove_self_study(files: Dict[str, Entry]) -> None:
+    """A class's manual does not explain how to get model answers."""
+    for name in [name for name in files if re.fullmatch(r"docs/.*\.md", name)]:
+        _edit(files, name, lambda text: without_mentions(
+            _section(text, "### Studying alone"), ["#studying-alone"]))
+
+
 def _replace_skeleton(files: Dict[str, Entry], root: pathlib.Path, folder: str
                       ) -> List[str]:
     """Returns what a page must no longer contain: the names of the private

@@ -13,13 +13,15 @@ import tarfile
 from typing import Callable, Dict, List, Mapping, Optional, Tuple
 
 from basics import atomic, lab_names, sources
-from basics.manifest import (BEGUN, MANIFEST, OPEN_LABS, TESTS, TODAY, Trouble, digest,
-                             read_manifest)
+from basics.manifest import (BEGUN, MANIFEST, OPEN_LABS, SELF_STUDY, SELF_STUDY_TEXT, TESTS,
+                             TODAY, Trouble, digest, read_manifest)
 
 _SKELETONS, _ORIGINALS = sources.SKELETONS, "labs/.original.tar.gz"
 # A repeated update starts through these files, or learns from them what the old kit was.
 _LAST = ("grader/update.py", "Makefile", _ORIGINALS, _SKELETONS, OPEN_LABS, TESTS,
          "VERSION", MANIFEST)
+_COURSE_FILE = "course.ini"
+_CLASS_NOTICE = re.compile(rb".*\n\s*> \*\*")
 _BELOW = re.compile(r"^\w+\.below *:= *(\w+) *$", re.MULTILINE)
 _OF_LAB = re.compile(r"labs/(?P<lab>\d+-[^/]+)/[^/]+\.(?P<kind>c|h|md)")
 
@@ -45,6 +47,9 @@ class Update:
         self._merged: Dict[str, bytes] = {}  # the kit's records, with the labs that stay
         self._changes: Dict[str, Optional[bytes]] = {}  # None removes a file
         self._modes: Dict[pathlib.Path, int] = {}
+        if _COURSE_FILE not in self.new and is_self_study(into):
+            self._merged[SELF_STUDY] = SELF_STUDY_TEXT
+            self.new[SELF_STUDY] = digest(SELF_STUDY_TEXT)
 
     def run(self) -> None:
         """Collects the changes, and then makes them together. It can be repeated."""
@@ -248,6 +253,20 @@ class Update:
             path.chmod(mode)
         else:
             self._changes[name], self._modes[path] = content, mode
+
+
+def is_self_study(folder: pathlib.Path) -> bool:
+    """Kits before 1.11 did not record it. They left files that only `make workspace`
+    writes, and put a notice below the title of a class's assignments."""
+    if (folder / SELF_STUDY).is_file():
+        return True
+    if version_key(number_of(folder, {})) >= [1, 11]:
+        return False
+    if not (folder / _COURSE_FILE).exists() and any(
+            (folder / name).exists() for name in ("labs/.rounds", ".model/kit")):
+        return True
+    pages = [*folder.glob("labs/*/README.md"), *folder.glob(f"labs/*/{TODAY}/README.md")]
+    return not any(_CLASS_NOTICE.match(page.read_bytes()) for page in pages)
 
 
 def _open_labs(folder: pathlib.Path) -> Dict[str, List[str]]:

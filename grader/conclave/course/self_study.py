@@ -1,8 +1,8 @@
 """What only a self-study workspace has: two rounds, and a link to its kit.
 
 The link is how `make learn` finds model answers. It is in no manifest and git
-ignores it, so neither a package nor a clone carries it. Its lines are the
-kit's path, the kit's version and the workspace's version.
+ignores it, so neither a package nor a clone carries it. Its first line is the
+kit's path.
 """
 
 from __future__ import annotations
@@ -13,13 +13,13 @@ import re
 import shlex
 
 from basics.atomic import replace_file
-from basics.manifest import MANIFEST
-
-from . import kit, tasks
+from basics.manifest import SELF_STUDY, Trouble, digest, read_manifest
 
 ROUNDS = ".rounds"  # in labs/, while `make learn` takes two rounds
 LINK = ".model/kit"  # grader/container reads it too
-_CLASS_NOTICE = re.compile(rb".*\n\s*> \*\*")
+# The files that a model answer must fit, and the code that shows it.
+_SHARED = re.compile(r"(handout/.*\.h|labs/[^/]+/([^/]+\.h|tasks\.ini)"
+                     r"|grader/conclave/learn/model\.py)")
 
 
 class NotConnected(Exception):
@@ -27,11 +27,7 @@ class NotConnected(Exception):
 
 
 def is_workspace(root: pathlib.Path) -> bool:
-    """In a class's package, and with a course file, each assignment has a
-    notice below its title (packing/course.py)."""
-    return (root / MANIFEST).is_file() and not any(
-        _CLASS_NOTICE.match(tasks.newest(page).read_bytes())
-        for page in root.glob("labs/*/README.md"))
+    return (root / SELF_STUDY).is_file()
 
 
 def connect(workspace: pathlib.Path, root: pathlib.Path) -> None:
@@ -45,23 +41,31 @@ def connect(workspace: pathlib.Path, root: pathlib.Path) -> None:
     path = os.path.relpath(root, place) if root in place.parents else root
     link.parent.mkdir(exist_ok=True)
     replace_file(link.with_name(".gitignore"), "*\n")
-    replace_file(link, os.fsencode(
-        f"{path}\n{kit.version(root)}\n{kit.version(workspace)}\n"))
+    replace_file(link, os.fsencode(f"{path}\n"))
+
+
+def _matches(workspace: pathlib.Path, root: pathlib.Path) -> bool:
+    for name, value in read_manifest(workspace).items():
+        path = root / name
+        if _SHARED.fullmatch(name) and not (
+                path.is_file() and digest(path.read_bytes()) == value):
+            return False
+    return True
 
 
 def connected_kit(workspace: pathlib.Path) -> pathlib.Path:
     """Raises NotConnected."""
     try:
-        path, *versions = os.fsdecode(
+        path, *_ = os.fsdecode(
             (workspace / LINK).read_bytes()).splitlines()
         root = (workspace / path).resolve()
         if not (root / "solution").is_dir():
             problem = f"which is no longer at {root}"
-        elif versions != [kit.version(root), kit.version(workspace)]:
+        elif not _matches(workspace, root):
             problem = f"but the one at {root} no longer matches this workspace"
         else:
             return root
-    except (OSError, ValueError, KeyError):
+    except (OSError, ValueError, Trouble):
         problem = "and this workspace is not connected to one"
     make = os.environ.get("CONCLAVE_MAKE", "make")
     raise NotConnected(

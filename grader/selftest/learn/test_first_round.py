@@ -11,12 +11,13 @@ import shlex
 import subprocess
 import unittest
 
-from conclave.course import self_study
+from conclave.course import discover, self_study
 from conclave.course.course_file import CourseFile
 from conclave.learn import milestones, route
 from conclave.learn.progress import Progress
 from full_run import IS_FULL
 from learner import Screen, Workspace
+from packing import archive, files
 from paths import ROOT
 from shared_objects import share_objects
 
@@ -116,9 +117,11 @@ class Link(unittest.TestCase):
             self.assertEqual(work.run("git", "ls-files", link.parent), "")
         work.save("labs/1-rpc/mine.c", "int my_own_idea;\n")
         before, good = sources(work), link.read_bytes()
+        other = work.home.with_name("other-kit")
+        (other / "solution").mkdir(parents=True)
         for content, cause in (
                 (b"/moved" + good, "no longer at"),
-                (good.replace(b"+", b"+0"), "no longer matches"),
+                (bytes(other), "no longer matches"),
                 (b"", "not connected"), (b"\xff\0", "")):
             link.write_bytes(content)
             self.assertRegex(
@@ -128,6 +131,18 @@ class Link(unittest.TestCase):
         self.assertIn("To confirm", work.run("grader/learn", "gossip/4",
                                              "--use-model"))
         self.assertEqual(sources(work), before)
+
+        # A package without a course file keeps the workspace connected.
+        package = work.home.with_name("package")
+        archive.write_folder(files.package(
+            ROOT, discover.load_all(ROOT / "labs"), is_local=True), package)
+        self.assertFalse(self_study.is_workspace(package))
+        for page in package.glob("docs/*.md"):
+            self.assertNotRegex(page.read_text(),
+                                "(?i)model answer|studying.alone", page.name)
+        work.run("grader/update.py", package, "--no-check")
+        self.assertIn("Model answer",
+                      work.run("grader/learn", "rpc/0a", "--model"))
 
         course = work.home.with_name("course.ini")
         course.write_text("[course]\nname = A class\n")
@@ -141,3 +156,5 @@ class Link(unittest.TestCase):
         self.assertTrue((taught.home / "compile_commands.json").exists())
         self.assertIn("Only a self-study",
                       taught.run("grader/learn", "--model", status=2))
+        work.run("grader/update.py", taught.home, "--no-check")
+        self.assertFalse(self_study.is_workspace(work.home))
