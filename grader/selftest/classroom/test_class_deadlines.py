@@ -7,6 +7,8 @@ import re
 import shutil
 
 from conclave.course import course_file, discover, syllabus
+from classroom import cli
+from classroom.grading import grading
 from classroom.marks import doubts, lab_doubts
 from classroom.results import store
 from instant_class import InstantClass
@@ -116,6 +118,24 @@ class Grading(WithDeadlines):
                                    self.grade("2.a", day))
                 self.assertEqual(bool(found), bool(cause), found)
                 self.assertIn(cause, "".join(found))
+
+    def test_the_deadline_and_the_options_reach_each_students_grade(self):
+        """The class's command starts a child, which starts grader/grade."""
+        plan = self.course(BOTH)
+        seeds = self.write("seeds.json", "{}").absolute()
+        for given, wanted in (
+                ("--seed 7", "--seed 7"), ("--grade-jobs 3", "--jobs 3"),
+                (f"--published-seeds {seeds}",
+                 f"--official --published-seeds {seeds}")):
+            args = f"--lab 2.a --limit-minutes 9 {given}".split()
+            for _ in "parent", "child":
+                options = cli.parser().parse_args(["class", *args])
+                chosen = cli.grade_options(
+                    options, cli._with_deadlines(options, plan))
+                args = chosen.words()
+            self.assertEqual(chosen.limit_minutes, 9)
+            for text in "--deadline election.a ", f"{wanted} ":
+                self.assertIn(text, " ".join(grading.words(chosen)))
 
     def test_a_command_must_name_one_deadline(self):
         self.course(f"[lab 2.a]\n{FIRST}[lab 2.b]\n{LAST}")
