@@ -2,8 +2,8 @@
 
 Code is reduced to its keywords and operators, and is cut into overlapping
 sequences of tokens. Those of the starter code and of the assignment's examples
-do not count. A submission is a copy if it contains most of a solution's
-remaining sequences, or nearly all of those in some of its files.
+do not count. A submission is a copy if it contains nearly all of a solution's
+remaining sequences, or of those in some of its files.
 """
 
 from __future__ import annotations
@@ -19,10 +19,12 @@ from ..grading.grading import ROOT
 from . import shipped
 
 _LENGTH = 24      # tokens of one sequence
-# Short code that follows a recipe is alike by itself, so each share of the
-# sequences comes with their least number.
-_LAB_SHARE, _LAB_COUNT = 0.7, 100
-_FILE_SHARE, _FILE_COUNT = 0.9, 400
+# Students who follow the same recipes write much the same code, and the
+# shorter it is, the more often it is equal. docs/instructor.md has the rates.
+LEAST_COUNT = 250  # of equal sequences; lab 2 has more only from step 4c on
+_SHARE = 0.95
+_FILES_COUNT = 400  # if only some files of a lab are equal
+_LONG_SHARE, _LONG_COUNT = 0.85, 1000  # a long lab may differ in more
 # A formatter or a linter may add or remove these.
 _IGNORED = frozenset("{ } const static inline".split())
 _KEYWORDS = frozenset("break case continue default do else enum for goto if "
@@ -127,16 +129,22 @@ def _solutions(stage: str) -> Solutions:
             for name, files in shipped.solutions(stage).items()}
 
 
+def own_count(stage: str, code: str) -> int:
+    """The number of a file's sequences that the starter code does not have."""
+    return len(cut(*functions(code)) - given(stage))
+
+
 def matches(solutions: Solutions, written: AbstractSet[str]) -> List[Match]:
     count = functools.cache(lambda theirs: len(theirs & written))
     result = []
     for name, files in solutions.items():
         alike = {file: theirs for file, theirs in files.items()
-                 if count(theirs) >= _FILE_SHARE * len(theirs)}
-        for some, least in (files, _LAB_COUNT), (alike, _FILE_COUNT):
+                 if count(theirs) >= _SHARE * len(theirs)}
+        for some, least in (files, LEAST_COUNT), (alike, _FILES_COUNT):
             found = sum(map(count, some.values()))
             total = sum(map(len, some.values()))
-            if found >= max(least, _LAB_SHARE * total):
+            share = _LONG_SHARE if found >= _LONG_COUNT else _SHARE
+            if found >= max(least, share * total):
                 result.append(Match(name, tuple(some), found, total))
     return result
 
@@ -144,7 +152,7 @@ def matches(solutions: Solutions, written: AbstractSet[str]) -> List[Match]:
 def find(stage: str, sources: Iterable[str]) -> Optional[Match]:
     """The solution that a lab's sources resemble most, if they are a copy."""
     written = frozenset().union(*map(_sequences, sources))
-    if len(written) < _LAB_COUNT:
+    if len(written) < LEAST_COUNT:
         return None
     found = matches(_solutions(stage), written)
     found.sort(key=lambda match: (match.total - match.found) - match.found)

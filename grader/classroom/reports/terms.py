@@ -66,6 +66,7 @@ def _copied(now: Sequence[Graded], then: Sequence[Graded]) -> List[str]:
     for one in then:
         for code in similarity.files_of(one):
             owners.setdefault(code, []).append(one)
+    rows = {one.student: one for one in now}
     found: Dict[Tuple[str, str], List[str]] = {}
     for one in now:
         for code, name in similarity.files_of(one).items():
@@ -77,7 +78,8 @@ def _copied(now: Sequence[Graded], then: Sequence[Graded]) -> List[str]:
                     name)
     return [f"possible plagiarism: {student} has the same "
             f"{similarity.listed(names)} as {other} in the other term"
-            for (student, other), names in found.items()]
+            for (student, other), names in found.items()
+            if similarity.is_telling(rows[student], names)]
 
 
 def _is_same(one: Graded, other: Graded) -> bool:

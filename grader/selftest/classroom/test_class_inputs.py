@@ -4,7 +4,7 @@ import os
 import re
 import shutil
 
-from class_results import Results, one_lab, one_test
+from class_results import OWN_CODE, Results, one_lab, one_test
 from classroom.results import store
 
 LATE = {"due": "2026-10-01", "zone": "UTC", "percent_a_day": 10}
@@ -139,8 +139,7 @@ class Inputs(Results):
 
     def test_a_reviewed_note_returns_when_another_student_joins(self):
         def copy(name):
-            self.write(f"students/{name}/submission/1-rpc/own.c",
-                       "int same(int x) { return x + 1; }\n" * 9)
+            self.write(f"students/{name}/submission/1-rpc/own.c", OWN_CODE)
 
         copy("ann")
         copy("bob")

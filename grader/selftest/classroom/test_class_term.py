@@ -7,7 +7,7 @@ import json
 import shutil
 import zipfile
 
-from class_results import Results, one_lab, one_test
+from class_results import OWN_CODE, Results, one_lab, one_test
 from classroom.common.trouble import Trouble
 from classroom.grading import retries
 from classroom.grading.cache import Options
@@ -163,7 +163,7 @@ class Term(Results):
             shutil.rmtree(self.folder / "students" / "fay")
 
     def test_twins_are_told_and_what_was_handed_out_is_none(self):
-        code = "int the_same(int x) { return x + 1; }\n" * 9
+        code = OWN_CODE
         for name, text in (("ada", code), ("bob", "/* Mine! */\n" + code)):
             (self.folder / "students" / name / "submission/1-rpc/own.c") \
                 .write_text(text)
@@ -172,7 +172,8 @@ class Term(Results):
         given = self.folder / "given.c"
         given.write_text(code)
         graded = store.read_all(self.folder)
-        self.assertEqual(similarity.find(graded, [given]), [])
+        self.assertNotIn(("1-rpc/own.c",), [
+            twin.names for twin in similarity.find(graded, [given])])
 
     def test_the_page_of_where_people_are_names_nobody(self):
         self.put("zacharias", [one_lab("rpc", [
@@ -222,7 +223,7 @@ class Term(Results):
         self.assertIn("mo-9: 4 of 4 points", told["output"])
 
     def test_two_terms_are_compared_and_old_files_known(self):
-        code = "int the_same(int x) { return x + 1; }\n" * 9
+        code = OWN_CODE
         now = self.folder
         (now / "students/ada/submission/1-rpc/own.c").write_text(code)
         self.folder = now / "then"

@@ -1,11 +1,15 @@
 """Copies of shipped solutions get a note, and independent work gets none."""
 
+import os
 import random
 import re
+import shutil
 from unittest import mock
 
-from class_results import Results, one_lab, one_test
-from classroom.reports import copies, near_copies, shipped
+from class_results import Results, invented, one_lab, one_test
+from classroom.reports import copies, near_copies, shipped, similarity
+from classroom.results import store
+from honest_class import STEPS, election
 from paths import ROOT
 
 KEYWORDS = ("break case const continue default do else enum for goto if "
@@ -85,20 +89,16 @@ class Copies(Results):
                              / "election.c").is_file())
 
 
-def invented(rng, count):
-    """Functions that no one else has written."""
-    return ["int f(int a) {\n    return a"
-            + "".join(f" {sign} a" for sign in rng.choices("+-*/&|^", k=40))
-            + ";\n}\n" for _ in range(count)]
-
-
 class AmongStudents(Results):
-    def notes(self, sources):
+    def submit(self, sources):
         for name, code in sources.items():
             top = self.put(name, [one_lab("election", [
                 one_test("election/a", 4, 4)])]) / "submission/2-election"
             top.mkdir()
             (top / "election.c").write_text(code)
+
+    def notes(self, sources):
+        self.submit(sources)
         return re.findall(r"(?m)^note: (.*)", self.report())
 
     def test_planted_groups_are_found_with_a_few_comparisons_each(self):
@@ -109,7 +109,8 @@ class AmongStudents(Results):
             own, group = invented(rng, 9), [names.pop() for _ in range(size)]
             groups += [tuple(sorted(group))] if size > 1 else []
             for name in group:
-                code = "".join(common + rng.sample(own, 8) + invented(rng, 1))
+                code = "".join(common + own)
+                code += "".join(invented(rng, name != min(group)))
                 works[name] = near_copies.Work.of(
                     "2-election", {name: disguised(code, rng)}, False)
         with mock.patch.object(copies, "matches",
@@ -136,10 +137,50 @@ class AmongStudents(Results):
         self.assertIn("ann; bob have nearly", among)
         self.assertIn("ann and bob resembles", solution)
 
-    def test_starter_code_and_the_first_recipes_get_no_note(self):
-        solved = shipped.solutions("2-election")["reference"]["election.c"]
-        code = shipped.starter("2-election")["election.c"] + \
-            solved[:solved.index("\n}\n", len(solved) // 2) + 3]
-        self.assertEqual(self.notes({
-            name: disguised(code, random.Random(name))
-            for name in ("ann", "bob")}), [])
+    def test_a_copy_with_additions_is_found_whichever_name_is_first(self):
+        code = invented(random.Random(1), 12)
+        for lengths in (6, 12), (12, 6):
+            self.assertTrue(near_copies.clusters({
+                name: near_copies.Work.of(
+                    "2-election", {"a.c": "".join(code[:length])}, False)
+                for name, length in zip("ab", lengths)}), lengths)
+
+    def test_only_a_long_copy_may_lack_a_tenth_of_the_original(self):
+        rng = random.Random(1)
+        for length in 9, 27:
+            common = invented(rng, length)
+            found = near_copies.clusters({
+                name: near_copies.Work.of("2-election", {"a.c": "".join(
+                    common + invented(rng, length // 9))}, False)
+                for name in "ab"})
+            self.assertEqual(bool(found), length == 27)
+
+    def test_students_who_follow_the_recipes_get_no_note_but_copies_do(self):
+        """HONEST_CLASSES=N measures the rates in docs/instructor.md."""
+        count = int(os.environ.get("HONEST_CLASSES", 0))
+        size = 100 if count else 30
+        for steps in [STEPS, *([step] for step in STEPS if count)]:
+            accused = found = 0
+            for seed in range(count or 1):
+                noted = self.noted(random.Random(seed), steps, size)
+                found += sum(f"copy{at}" in noted for at in range(5))
+                accused += sum(name.startswith("honest") for name in noted)
+            if count:
+                print(f"steps {' '.join(steps)}: {accused} of {count * size} "
+                      f"honest, {found} of {5 * count} copies")
+            self.assertLessEqual(accused, count)
+            if steps[-1] >= "4c":
+                self.assertEqual(found, 5 * (count or 1))
+
+    def noted(self, rng, steps, size):
+        """Who gets a note in a class with five more pairs, which copied."""
+        sources = {f"honest{at}": election(rng, steps[at % len(steps)])
+                   for at in range(size)}
+        for at in range(5):
+            code = election(rng, rng.choice(steps[-6:]))
+            sources.update({f"source{at}": code,
+                            f"copy{at}": disguised(code, rng)})
+        shutil.rmtree(self.folder / "students", ignore_errors=True)
+        self.submit(sources)
+        twins = similarity.find(store.read_all(self.folder), [])
+        return {name for twin in twins for name in twin.folders}

@@ -7,6 +7,7 @@ import io
 import json
 import os
 import pathlib
+import random
 import tempfile
 import unittest
 from unittest import mock
@@ -33,6 +34,17 @@ def one_lab(name, tests):
             "other_tests": [],
             "score": sum(test["score"] for test in tests),
             "max_score": sum(test["max_score"] for test in counted)}
+
+
+def invented(rng, count):
+    """Functions that no one else has written."""
+    return ["int f(int a) {\n    return a"
+            + "".join(f" {sign} a" for sign in rng.choices("+-*/&|^", k=40))
+            + ";\n}\n" for _ in range(count)]
+
+
+# Enough code for a note about plagiarism.
+OWN_CODE = "".join(invented(random.Random(0), 5))
 
 
 class Results(unittest.TestCase):
