@@ -1,12 +1,15 @@
 # Which variables a person may give to make. Included by the Makefile.
 
-# Every variable that the Makefile and what it includes take from a person; no other
-# variable of theirs may have one of these names.
-GIVEN := ARGS BASE BUG BUILD CFLAGS CONNECT COURSE DATA DIR FLAVOUR FORM FROM GUESTS GUIDANCE HUNT KEEP KIT \
-         LAB LABS LDFLAGS MEMCHECK MEMCHECK_BASE MEMCHECK_LABS HARM PUZZLE SCENARIO TASK TOUR \
-         NAME NODES OUT PART PORT SEALED SECRET SEED SINCE SPARES STAGES SUBMISSION TEST TIMEOUTS V WERROR WITH \
-         $(NAMES:%=STAGE_%) $(CAPITALS) $(NAMES:%=OLDER_%) \
-         $(foreach name,$(NAMES),$(addprefix $(name).,app below flags))
+# A person may give each variable in capitals that the makefiles read and do not set.
+# They are searched only if the command line has a variable.
+READ = $(sort $(shell awk '/^(export )?[A-Z_]+ *[:+]?=/ { own[$$1 == "export" ? $$2 : $$1] } \
+    { while (match($$0, /[$$][(][A-Z][A-Z_]*[)]/)) { \
+        read[substr($$0, RSTART + 2, RLENGTH - 3)]; $$0 = substr($$0, RSTART + RLENGTH) } } \
+    END { for (name in read) if (!(name in own)) print name }' $(wildcard Makefile \
+    grader/*.mk grader/*/*.mk grader/conclave/*/*.mk labs/*/commands.mk)))
+GIVEN = $(filter-out CURDIR OS $(filter-out %FLAGS,$(GIVEN_TO_TOOLS)),$(READ)) \
+        $(NAMES:%=STAGE_%) $(CAPITALS) $(NAMES:%=OLDER_%) \
+        $(foreach name,$(NAMES),$(addprefix $(name).,app below flags))
 # What make, compilers, and programs that are started here read.
 GIVEN_TO_TOOLS := AR AS CC CO CPP CTANGLE CWEAVE CXX FC GET LD LDLIBS LEX LINT M2C \
     NM PC RANLIB RM SHELL STRIP TANGLE TEX TEXI2DVI WEAVE YACC %FLAGS .% GNUMAKE% \
@@ -17,9 +20,10 @@ GIVEN_TO_TOOLS := AR AS CC CO CPP CTANGLE CWEAVE CXX FC GET LD LDLIBS LEX LINT M
 
 # Another one on the command line is a slip. (But a make that calls this one hands on
 # all that it was given.)
-unknown := $(strip $(if $(filter 0,$(MAKELEVEL)),$(foreach word,\
-    $(filter-out $(GIVEN) $(GIVEN_TO_TOOLS),$(.VARIABLES)),\
+typed := $(strip $(if $(filter 0,$(MAKELEVEL)),$(foreach word,\
+    $(filter-out $(GIVEN_TO_TOOLS),$(.VARIABLES)),\
     $(if $(filter command,$(origin $(word))),$(word)))))
+unknown := $(if $(typed),$(filter-out $(GIVEN),$(typed)))
 ifneq ($(unknown),)
 nearest := $(shell python3 -c 'import difflib, sys; \
     names = {name.upper(): name for name in sys.argv[2:]}; \
@@ -35,5 +39,5 @@ endif
 
 # These words are common names: where a machine's environment has them, they mean
 # something else.
-$(foreach word,CONNECT DATA DIR FROM GUIDANCE NAME NODES PORT SEED TASK TEST,$(if \
+$(foreach word,CONNECT DATA DIR FROM GUIDANCE NAME NODES PORT SEED SLOW TASK TEST,$(if \
     $(filter environment,$(origin $(word))),$(eval $(word) :=)))

@@ -47,9 +47,10 @@ def targets(root: pathlib.Path) -> List[str]:
 
 def variables(root: pathlib.Path) -> List[str]:
     """Those that make takes, but for one of each lab."""
-    text = (root / "grader" / "words.mk").read_text()
-    given = text.partition("GIVEN := ")[2].partition("$(")[0]
-    return given.replace("\\", "").split()
+    given = subprocess.check_output(
+        ["make", "-s", "--eval=given: ; @echo $(GIVEN)", "given"], cwd=root,
+        text=True)
+    return [name for name in given.split() if name.isupper()]
 
 
 def numbers(root: pathlib.Path) -> Iterator[str]:

@@ -50,6 +50,18 @@ class Words(unittest.TestCase):
                                     if name != "CC"))
         self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_make_takes_every_variable_that_the_help_or_a_page_names(self):
+        commands = [make("help").stdout]
+        for page in (ROOT / "README.md", *ROOT.glob("docs/*.md"),
+                     *ROOT.glob("labs/*/README.md")):
+            commands += re.findall(r"\bmake [^`\n]*", page.read_text())
+        text = re.sub(r'"[^"\n]*"', "", "\n".join(commands))
+        names = set(re.findall(r"(?<![\w-])([A-Z][A-Z_]*)=", text))
+        self.assertIn("SLOW", names)
+        done = make("-n", "help", *(f"{name}=" for name in sorted(
+            names - {"VARIABLE"})))
+        self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_programs_take_every_option(self):
         for program in self.words.PROGRAMS:
             with self.subTest(program):
