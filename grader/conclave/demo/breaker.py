@@ -32,6 +32,7 @@ class Breaker:
             "pause": self._pause,
             "resume": self._resume,
             "disk": self._disk,
+            "damage": self._damage,
             "partition": self._partition,
             "cut": self._cut,
             "slow": self._slow,
@@ -81,7 +82,8 @@ class Breaker:
         for node in nodes:
             if self._cluster.state(node) != "down":
                 self._say(f"node {node} is "
-                          + ("the leader" if node == self._watch.leader()
+                          + ("the leader" if self._lab.leader
+                             and node == self._watch.leader()
                              else "running")
                           + "; the node is killed first and then restarted "
                             "from its disk")
@@ -118,6 +120,21 @@ class Breaker:
             await self._restart([str(node)])
             self._say(f"its disk syncs take {delay_ms} ms longer" if delay_ms
                       else "its disk has no added delay")
+
+    async def _damage(self, words: List[str]) -> None:
+        usage = ("usage: `damage 2 blue pink` replaces blue in node 2's files "
+                 "by pink, which must have the same length")
+        nodes = self.nodes(words[:-2], usage)
+        old, new = (word.encode(errors="replace") for word in words[-2:])
+        if len(old) != len(new):
+            raise Refused(usage)
+        for node in nodes:
+            await self._cluster.kill(node)
+            changed = self._cluster.damage(node, old, new)
+            self._say(f"node {node} is killed, and "
+                      + (f"{words[-2]} is now {words[-1]} in {', '.join(changed)}"
+                         if changed else f"none of its files has {words[-2]}"))
+        await self._restart(list(map(str, nodes)))
 
     # The network
 
