@@ -1,6 +1,7 @@
 """The points at which a learner's code can run as a cluster of real processes.
 
-The assignment has each one's command and things to try (course/tasks.py).
+The assignments (course/tasks.py) and the chapters (chapters.py) have each one's
+command and things to try.
 """
 
 from __future__ import annotations
@@ -22,15 +23,26 @@ class Milestone(NamedTuple):
 
 
 def of(progress: Progress, step: Step) -> Optional[Milestone]:
-    """Each milestone has its own data, because the labs' files differ."""
-    text = step.task.milestone
+    """The milestone that follows a step."""
+    return _parsed(progress, step, step.milestone)
+
+
+def opening(progress: Progress, step: Step) -> Optional[Milestone]:
+    """The demo of a chapter's fault, if the chapter begins with this step."""
+    if step.chapter and progress.opens_chapter(step):
+        return _parsed(progress, step, step.chapter.demo)
+    return None
+
+
+def _parsed(progress: Progress, step: Step, text: str) -> Optional[Milestone]:
+    """Each step has its own data, because steps change the files' formats."""
     command = re.search(r"`make (demo[^`]*)`", text)
     if not command:
         return None
     args = [word for word in command[1].split()
             if not word.startswith("SUBMISSION=")]
     args += [f"SUBMISSION={short_path(progress.submission)}",
-             f"DATA={build_word()}/demo-{step.lab}"]
+             f"DATA={build_word()}/demo-{step.lab}-{step.task.label}"]
     return Milestone(text.split("**")[1], args, [
         " ".join(item.split()) for item in text.split("\n- ")[1:]])
 
@@ -40,8 +52,12 @@ def just_reached(session: Session) -> Optional[Milestone]:
     return of(session.progress, step) if step else None
 
 
+def offered(session: Session) -> Optional[Milestone]:
+    return opening(session.progress, session.step) or just_reached(session)
+
+
 def latest(session: Session) -> Optional[Milestone]:
     progress = session.progress
     passed = [of(progress, step) for step in progress.steps
-              if step.task.milestone and progress.verdict(step).passed]
-    return just_reached(session) or (passed[-1] if passed else None)
+              if step.milestone and progress.verdict(step).passed]
+    return offered(session) or (passed[-1] if passed else None)

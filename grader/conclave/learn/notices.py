@@ -98,6 +98,11 @@ def _model_fails(session: Session) -> List[Line]:
 def _round_end(session: Session) -> List[Line]:
     """Says why the route leaves a lab that is not finished."""
     progress, step = session.progress, session.just_done()
+    if step and step.chapter and step is progress.of_chapter(step)[-1] and all(
+            progress.verdict(other).passed
+            for other in progress.of_chapter(step)):
+        return [Line(f"Chapter {step.chapter.number} is done: "
+                     f"{step.chapter.title}.", GREEN)]
     if step is None or step.round != route.FIRST_ROUND or \
             step.lab == session.chosen_lab:
         return []
@@ -107,7 +112,7 @@ def _round_end(session: Session) -> List[Line]:
     if all(progress.verdict(other).passed for other in progress.steps
            if other.round == step.round):
         return [Line("Round 1 is done: your store works. Round 2 makes it "
-                     "robust.", GREEN)]
+                     "better, chapter by chapter.", GREEN)]
     return [Line(f"Round 1 needs no more of {step.folder}. Its other "
                  f"{len(rest)} steps come in round 2.", GREEN)]
 
@@ -117,8 +122,9 @@ def milestone(session: Session, has_keys: bool) -> List[Line]:
     if found is None:
         return []
     if has_keys:
+        is_offered = found == milestones.offered(session)
         return [Line(f"{found.title} Press x to try it on real processes.",
-                     GREEN)]
+                     GREEN)] if is_offered else []
     return [Line(found.title),
             Line(f"To try it, run: make {shlex.join(found.args)}"),
             *(Line(f"  {text}") for text in found.things_to_try)]

@@ -100,6 +100,21 @@ class Progress:
         """The step's number in its lab, from 1."""
         return self.of_lab(step).index(step) + 1
 
+    def of_chapter(self, step: Step) -> List[Step]:
+        """The steps of a step's chapter, if it is in one."""
+        return [other for other in self.steps
+                if step.chapter and other.chapter is step.chapter]
+
+    def opens_chapter(self, step: Step) -> bool:
+        return self.of_chapter(step)[:1] == [step]
+
+    def stretch(self, step: Step) -> List[Step]:
+        """The steps around a step for which the route stays in its lab and in
+        its chapter."""
+        runs = (list(run) for _, run in itertools.groupby(
+            self.steps, lambda other: (other.lab, other.round, other.chapter)))
+        return next(run for run in runs if step in run)
+
     def earlier(self, step: Step) -> List[Step]:
         """The steps whose checks a step's "Done" includes."""
         return [one for one in self.required(step)[:self.position(step) - 1]
@@ -148,6 +163,10 @@ class Progress:
         if folder not in self._code:
             self._code[folder] = LabCode(self.root, self.submission / folder)
         return self._code[folder]
+
+    @property
+    def last_opened(self) -> str:
+        return self._opened[0]
 
     def open(self, step: Step) -> None:
         """Notes that a task is shown, so that the next edit starts it."""
@@ -284,18 +303,33 @@ class Progress:
 
     def resumed(self) -> List[Step]:
         """All steps, in the order in which a new session looks for an open
-        one: in each round, the lab that was last worked on comes first."""
+        one: in each round, the work that is in progress comes first."""
         last = self._last_worked_on()
         if last is None:
             return list(self.steps)
         in_lab = self.of_lab(last)
         if last.round == route.NO_ROUND:
             return sorted(self.steps, key=lambda step: step not in in_lab)
-        # The lab that ends the first round does not begin the second.
-        begun = next((step.round for step in in_lab
-                      if step.id == self._opened[0]), route.FIRST_ROUND)
-        return sorted(self.steps, key=lambda step: (
-            step.round, step not in in_lab or step.round > begun))
+        first = [step for step in in_lab if step.round == route.FIRST_ROUND]
+        first += self._begun_stretch(last)
+        return sorted(self.steps,
+                      key=lambda step: (step.round, step not in first))
+
+    def _begun_stretch(self, of_lab: Step) -> List[Step]:
+        """The stretch of a lab's next step, if the student has begun it, or
+        has come to it lab by lab, as in kit 1.10."""
+        step = self.first_open(self.of_lab(of_lab))
+        if step is None:
+            return []
+        stretch = self.stretch(step)
+        is_begun = any(map(self._shows_work, stretch[:stretch.index(step) + 1]))
+        others = [other for other in self.steps
+                  if other.chapter and other.new_code and other.lab != step.lab
+                  and other.id not in self.skipped]
+        below = [other for other in others if other.folder in step.stack]
+        written = [other for other in others
+                   if self.code(other.folder).has_edited(other.new_code)]
+        return stretch if is_begun or below and below == written else []
 
     def _last_worked_on(self) -> Optional[Step]:
         """A step of the lab with the newest C file. But an edit below the lab

@@ -2,14 +2,14 @@
 
 A class goes lab by lab. A self-study workspace takes two rounds: first each
 core lab up to its heading "Limits", which gives a working store, and then the
-rest of each. The electives follow.
+rest in chapters (chapters.py). The electives follow.
 """
 
 from __future__ import annotations
 
 import functools
 import pathlib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import List, Optional, Set, Tuple
 
 from basics.lab_names import name_of
@@ -20,6 +20,7 @@ from ..course.course_file import CourseFile
 from ..course.places import Function
 from ..course.spec import SIM
 from ..submissions import older, reference
+from . import chapters
 from .code import LabCode
 
 FIRST_ROUND, SECOND_ROUND, NO_ROUND = 1, 2, 3  # in the order of the route
@@ -34,6 +35,8 @@ class Step:
     stack: Tuple[str, ...]   # that lab's directory and those below it
     new_code: Tuple[Function, ...]  # the functions that no earlier task has
     round: int = NO_ROUND
+    milestone: str = ""      # in Markdown
+    chapter: Optional[chapters.Chapter] = None
 
     @functools.cached_property
     def id(self) -> str:
@@ -84,9 +87,26 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                 found.append(Step(
                     task, folder, stacks[folder],
                     tuple(one for one in task.code if one not in seen),
-                    number if has_rounds else NO_ROUND))
+                    number if has_rounds else NO_ROUND, task.milestone))
                 seen.update(task.code)
-    return sorted(found, key=lambda step: step.round)
+    return sorted(_in_chapters(found), key=lambda step: step.round)
+
+
+def _in_chapters(by_lab: List[Step]) -> List[Step]:
+    """Orders the second round. The steps that no chapter takes come last."""
+    ordered: List[Step] = []
+    left = list(by_lab)
+    for chapter in chapters.load():
+        for stop in chapter.stops:
+            for step in [step for step in left if step.lab == stop.lab
+                         and step.round == SECOND_ROUND]:
+                left.remove(step)
+                ordered.append(replace(step, chapter=chapter))
+                if step.task.label == stop.label:
+                    break
+            if stop.milestone and ordered and ordered[-1].lab == stop.lab:
+                ordered[-1] = replace(ordered[-1], milestone=stop.milestone)
+    return ordered + left
 
 
 def optional(root: pathlib.Path, of_lab: Step, label: str) -> Optional[Step]:

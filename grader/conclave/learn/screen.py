@@ -99,6 +99,11 @@ def _state(progress: Progress, step: Step) -> str:
     return "edited" if verdict.passed is None else "failing"
 
 
+def _stage(step: Step) -> str:
+    return f"chapter {step.chapter.number}" if step.chapter else \
+        f"round {step.round}"
+
+
 def header(session: Session) -> List[Line]:
     """The progress, the task, and where to edit."""
     progress, step = session.progress, session.step
@@ -116,11 +121,12 @@ def header(session: Session) -> List[Line]:
     done = bar.count("#") + len(others)
     total = f"{done}/{len(required)} in all labs"
     if step.round != route.NO_ROUND:
-        in_round = [other for other in required if other.round == step.round]
-        done = sum(other.round == step.round for other in others) + sum(
-            other.round == step.round and mark == "#"
+        in_stage = [other for other in required
+                    if _stage(other) == _stage(step)]
+        done = sum(other in in_stage for other in others) + sum(
+            other in in_stage and mark == "#"
             for other, mark in zip(in_lab, bar))
-        total = f"{done}/{len(in_round)} in round {step.round}"
+        total = f"{done}/{len(in_stage)} in {_stage(step)}"
         if step.round == route.FIRST_ROUND:
             total += " of 2"
     position = "Optional step" if step.task.optional else \
@@ -262,10 +268,12 @@ def task_list(progress: Progress, marked: Step
     for at, step in enumerate(progress.steps):
         previous = progress.steps[at - 1]
         if not at or step.lab != previous.lab or \
-                step.round != previous.round and not step.task.optional:
+                _stage(step) != _stage(previous) and not step.task.optional:
             title = lab_title(progress, step)
-            if step.round != route.NO_ROUND:
-                title += f" (round {step.round})"
+            if step.chapter:
+                title += f" (round 2, {_stage(step)}: {step.chapter.title})"
+            elif step.round != route.NO_ROUND:
+                title += f" ({_stage(step)})"
             lines.append((None, Line(title, BOLD)))
         state = _state(progress, step)
         lines.append((step, Line(

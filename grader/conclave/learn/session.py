@@ -18,7 +18,7 @@ from .check import PREPARE, Outcome
 from .checkpoints import DONE, PASSED_AGAIN
 from .history import History
 from .progress import Progress
-from .route import FIRST_ROUND, SECOND_ROUND, Step
+from .route import SECOND_ROUND, Step
 
 EXPLAIN, VERIFY, SCORE = "explain", "verify", "score"
 EARLIER, OWN_TESTS = "earlier", "own tests"
@@ -71,6 +71,7 @@ class Session:
         self._worked_on: List[Step] = []
         self._note_work()
         self._was_edited = False  # since the task was shown
+        self._seen_before = progress.last_opened
         progress.open(self.step)
 
     def _first_in_scope(self) -> Step:
@@ -133,11 +134,12 @@ class Session:
         at = steps.index(self.step)
         later = steps[at + 1:]
         chosen = [step for step in later if step.lab == self.chosen_lab]
-        # A lab may have been finished ahead of its round.
+        # A stretch may have been done before the steps that later ones need.
         behind = []
-        if self.step.round == SECOND_ROUND and \
-                self.step is self.progress.required(self.step)[-1]:
-            behind = [step for step in steps if step.round == FIRST_ROUND]
+        if self.step.round == SECOND_ROUND:
+            stretch = self.progress.stretch(self.step)
+            behind = [step for step in later if step in stretch]
+            behind += steps[:steps.index(stretch[0])]
         return self.progress.first_open([
             *self.blockers(), *self.broken(), *chosen, *behind, *later,
             *steps[:at]])
@@ -290,9 +292,10 @@ class Session:
             and progress.code(one.folder).is_started]
         if later and not later[0].task.code:
             del later[0]  # It would pass, and the student would never see it.
-        # Nor may a weak check hide a step that is still to be written.
+        # Nor may a check hide a step that is unwritten, or opens a chapter.
         later = list(itertools.takewhile(
-            lambda step: not progress.is_unwritten(step), later))
+            lambda step: not (progress.is_unwritten(step)
+                              or progress.opens_chapter(step)), later))
         for at, step in enumerate(later):
             if not progress.is_checked(step):  # Each pass doubles the batch.
                 return [one for one in later[at:2 * at + 1]
@@ -345,5 +348,12 @@ class Session:
                                  or {one.id: False for one in job.steps})
         if not self.is_review:
             self._remember()
-        if self._scope:
+        if self._scope and not self._shows_new_chapter():
             self._show(self._first_in_scope())
+
+    def _shows_new_chapter(self) -> bool:
+        """A chapter's opening is shown once, even if its step passes."""
+        progress, step = self.progress, self.step
+        return progress.opens_chapter(step) and self.passes and \
+            not self.blockers() and step.id != self._seen_before and \
+            step not in progress.reached()[:-1]

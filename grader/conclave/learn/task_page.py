@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import collections
+import shlex
 from typing import Dict, Iterator, List, Tuple
 
 from ..common import c_source
 from ..course import contracts, guidance, kit, tasks
 from ..reports.explanation import short_path
-from . import hint_page, markdown, screen
+from . import hint_page, markdown, milestones, screen
 from .code import skeletons
 from .progress import Progress
-from .route import SECOND_ROUND, Step
+from .route import Step
 from .screen import BOLD, DIM, Line
 from .session import Session
 
@@ -28,8 +30,10 @@ def lines(session: Session, width: int) -> List[Line]:
 
     skipped_lab_1 = not progress.code(step.stack[0]).is_started
     provided = list(_provided(progress, step))
-    limits = task.limits.replace("Limits:", "Round 2:", 1)
-    prefaces = [prose(limits if step.round == SECOND_ROUND else ""),
+    is_first = step in progress.steps and progress.position(step) == 1
+    prefaces = [prose(tasks.purpose(progress.root / readme) if is_first else ""),
+                prose(_chapters(progress, step)),
+                prose(_opening(progress, step)),
                 prose(task.lesson if skipped_lab_1 else ""),
                 prose(f"{task.provided_text}\n\n{_OLDER}" if provided else "")]
     heading = [Line("Your task", BOLD)] if any(prefaces) else []
@@ -40,6 +44,30 @@ def lines(session: Session, width: int) -> List[Line]:
               list(_contracts(progress, step, width)),
               list(_links(progress, step)), provided]
     return [line for block in blocks if block for line in (Line(), *block)][1:]
+
+
+def _chapters(progress: Progress, step: Step) -> str:
+    """On the second round's first screen, its chapters with their faults."""
+    in_chapters = [other for other in progress.steps if other.chapter]
+    if in_chapters[:1] != [step]:
+        return ""
+    counts = collections.Counter(
+        other.chapter for other in in_chapters if other.chapter)
+    return "Round 2 repairs these faults of your store:\n\n" + "\n".join(
+        f"{chapter.number}. {chapter.title} ({count} steps): {chapter.fault}"
+        for chapter, count in counts.items())
+
+
+def _opening(progress: Progress, step: Step) -> str:
+    """On a chapter's first screen, what is wrong and how to see it."""
+    demo, chapter = milestones.opening(progress, step), step.chapter
+    if demo is None or chapter is None:
+        return ""
+    return "\n".join([
+        f"Chapter {chapter.number}: {chapter.title}. {chapter.fault} "
+        f"{chapter.explanation}", "",
+        f"To see it, press x or run `make {shlex.join(demo.args)}`, and type:",
+        *(f"- {text}" for text in demo.things_to_try)])
 
 
 def _provided(progress: Progress, step: Step) -> Iterator[Line]:

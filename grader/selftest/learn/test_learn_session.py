@@ -1,6 +1,7 @@
 """What `make learn` concludes from verdicts. A model replaces the grader."""
 
 import itertools
+import operator
 import os
 import pathlib
 import random
@@ -9,9 +10,10 @@ import tempfile
 import unittest
 from unittest import mock
 
-from conclave.course import self_study
+from conclave.course import self_study, tasks
 from conclave.course.course_file import CourseFile
-from conclave.learn import main, notices, route, scheduler, screen, task_page
+from conclave.learn import (chapters, main, notices, route, scheduler, screen,
+                            task_page)
 from conclave.learn.check import Outcome
 from conclave.learn.progress import Progress
 from conclave.learn.session import Session
@@ -280,24 +282,77 @@ class Rounds(WithLabs):
         first = [step.lab for step in steps if step.round == route.FIRST_ROUND]
         self.assertLessEqual(len(first), 67)
         self.assertLessEqual(first.index("election"), 22)
+        ends = [at for at, step in enumerate(steps[:len(first)], 1)
+                if step.milestone]
+        self.assertLessEqual(max(map(operator.sub, ends, [0, *ends])), 20)
+        self.assertEqual(ends[-1], len(first))
         entered = []
         for last, following in zip(steps, steps[1:]):
-            if last.lab == following.lab:
+            if (last.lab, last.chapter) == (following.lab, following.chapter):
                 continue
             entered.append(following.folder[0])
             self.solve(last.folder, last.task.label)
             self.assertEqual(self.learn(last.id).following().id, following.id)
+            if not following.task.code:
+                continue
             shutil.rmtree(self.top / "build")
             session = self.learn()
             self.assertEqual(session.step.id, following.id)
             self.assertFalse(session.shows_failure, following.id)
-            self.assertIn(f"round {following.round}",
+            chapter = following.chapter
+            self.assertIn(f"chapter {chapter.number}" if chapter else "round 1",
                           screen.header(session)[0].text)
-            self.assertEqual("Round 2" in task_page.lines(session, 99)[0].text,
-                             following.round == route.SECOND_ROUND)
-            self.assertEqual(bool(notices.milestone(session, has_keys=True)),
-                             bool(last.task.milestone))
-        self.assertEqual("".join(entered), "23451345")
+            page = " ".join(line.text for line in task_page.lines(session, 999))
+            self.assertEqual("To see it" in page, chapter != last.chapter)
+            self.assertEqual(
+                all(other.fault in page for other in chapters.load()),
+                last.round != following.round)
+            self.assertEqual(
+                page.startswith(tasks.purpose(
+                    ROOT / screen.readme(following))[:30]), not chapter)
+            self.assertTrue(last.milestone or chapter == last.chapter)
+            self.assertEqual(bool(notices.milestone(session, has_keys=False)),
+                             bool(last.milestone))
+        self.assertEqual("".join(entered), "2345" "5" "4" "3" "34545" "5" "1")
+
+    def finish_first_round(self):
+        for folder, label in (("1-rpc", "8a"), (LAB, "7"),
+                              ("3-replication", "8e"), ("4-persistence", "2c"),
+                              ("5-kv", "1b")):
+            self.solve(folder, label)
+
+    def test_a_chapter_opens_even_if_its_first_step_passes_already(self):
+        self.finish_first_round()
+        self.passing.add("kv/2a")
+        self.assertEqual(self.learn("kv/1b").following().id, "kv/2a")
+        self.assertEqual([self.learn().step.id for _ in range(2)],
+                         ["kv/2a", "kv/2b"])
+
+    def test_the_chapters_keep_the_order_of_each_lab(self):
+        progress = self.learn().progress
+        for step in progress.steps:
+            self.assertEqual(bool(step.chapter),
+                             step.round == route.SECOND_ROUND, step.id)
+            lines = [other.task.line for other in progress.of_lab(step)]
+            self.assertEqual(lines, sorted(lines))
+
+    def test_a_second_round_that_went_lab_by_lab_continues_where_it_was(self):
+        """Kit 1.10 took that order. The chapters resume before a step that
+        needs them."""
+        self.finish_first_round()
+        for folder, label, then, following in (
+                ("1-rpc", "8b", "rpc/9a", "rpc/9b"),
+                ("1-rpc", "13d", "kv/2a", "kv/2b"),
+                ("3-replication", "9b", "replication/8c", "replication/10c"),
+                ("3-replication", "6f", "replication/11", "kv/2a"),
+                ("4-persistence", "10d", "persistence/11a", "kv/2a")):
+            self.solve(folder, label)
+            shutil.rmtree(self.top / "build", ignore_errors=True)
+            session = self.learn()
+            self.assertEqual((session.step.id, session.following().id),
+                             (then, following))
+            if not session.step.task.code:
+                self.passing.add(then)
 
     def test_a_named_lab_is_finished_and_then_the_round_continues(self):
         self.solve("1-rpc", "6c")
