@@ -61,6 +61,19 @@ class Tables(unittest.TestCase):
                                      {one.label for one in found[at:]},
                                      task.id)
 
+    def test_a_part_is_the_steps_under_its_heading(self):
+        """A course that grades the first parts shows exactly their steps."""
+        for course, directory in LABS:
+            order = list(course.lab.parts)
+            checks = course.lab.with_checks(course.tests)
+            for task in tasks.of_lab(directory):
+                if task.optional:
+                    continue
+                own = task.parts or order[:1]  # Lab 1 begins with its warm-up.
+                first = min((test.part for test in tasks.tests_of(
+                    directory, task, checks)), key=order.index)
+                self.assertIn(first, own, task.id)
+
     def test_the_first_task_that_lists_a_stub_names_it(self):
         for _, directory in LABS:
             first = {code: task for task in reversed(tasks.of_lab(directory))
@@ -85,6 +98,13 @@ class Tables(unittest.TestCase):
             text = " ".join(task.text.split())
             self.assertEqual("needs no new code" in text,
                              not task.code, task.id)
+
+    def test_a_lab_says_why_it_exists_and_so_does_each_step_of_lab_1(self):
+        for _, directory in LABS:
+            self.assertIn(rows(tasks.purpose(directory / "README.md")),
+                          range(2, 8), directory.name)
+        for task in tasks.of_lab(LABS[0][1]):
+            self.assertIn("\n**Later:** ", task.text, task.id)
 
     def test_each_task_fits_on_a_screen(self):
         self.assertEqual({task.id: rows(task.text) for _, task in TASKS

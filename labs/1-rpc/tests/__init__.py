@@ -20,9 +20,9 @@ from .rules import RULES
 
 LAB = Lab(
     title="Lab 1: RPC", hours="18-26",
-    parts={"warmup": "five coroutine patterns",
-           "A": "single calls: frames, replies, deadlines, cancellation",
-           "B": "at-most-once calls: interceptors, retries, sessions",
+    parts={"warmup": "coroutines: futures, concurrent jobs, cancellation",
+           "A": "single calls: frames, replies, deadlines, interceptors",
+           "B": "at-most-once calls: retries, sessions",
            "C": "group calls, admission control, keepalive, draining"},
     messages=MESSAGES, rules=RULES)
 

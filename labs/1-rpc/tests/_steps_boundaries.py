@@ -14,7 +14,7 @@ from .many import join
 from .words import around, result_of
 
 
-@step_check("0f", "warmup", "Job 0 remains the winner of a race",
+@step_check("0f", "B", "Job 0 remains the winner of a race",
             hint="0 is a job's number, so it cannot mean 'no winner yet'.")
 async def job_zero_wins(c: Cluster) -> None:
     """Three jobs return OK in order, before await_race runs again."""

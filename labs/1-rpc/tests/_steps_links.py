@@ -29,7 +29,7 @@ async def failure_stored(c: Cluster) -> None:
                  "the result of await_future, and *outcome")
 
 
-@step_check("0c", "warmup", "The pauses double until they reach the cap",
+@step_check("0c", "B", "The pauses double until they reach the cap",
             hint="Double the previous pause, and limit it to cap_ms.")
 async def pauses_double(c: Cluster) -> None:
     """Six attempts fail, and the test measures their total time."""
@@ -43,7 +43,7 @@ async def pauses_double(c: Cluster) -> None:
             observed=f"await_retry took {took_ms:.0f} ms")
 
 
-@step_check("0d", "warmup", "An overdue tick runs without a delay")
+@step_check("0d", "B", "An overdue tick runs without a delay")
 async def overdue_ticks(c: Cluster) -> None:
     """The first tick takes two and a half periods."""
     await c.start()
@@ -91,7 +91,7 @@ async def reason_returned(c: Cluster) -> None:
     await _check_interrupted(c, "WARMUP.ALL", "await_all", "RPC_TIMEOUT")
 
 
-@step_check("0f", "warmup", "A cancelled race has no winner",
+@step_check("0f", "B", "A cancelled race has no winner",
             hint="After a cancelled wait, join the jobs and return "
                  "RPC_FAILED.")
 async def race_interrupted(c: Cluster) -> None:

@@ -21,7 +21,7 @@ _DELAY_MS = 200  # of an interceptor in the modes DELAY and LINGER
 
 
 @cluster_test("Each request and call has its own place in the chain",
-              part="B", points=0, graded=False, needs=(), nodes=2,
+              part="A", points=0, graded=False, needs=(), nodes=2,
               worlds=("sim",), rule="labs/1-rpc/README.md, Task 8a",
               hint="Follow one call through the chain. Its position must be "
                    "only in the argument `rest`.")

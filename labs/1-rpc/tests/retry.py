@@ -15,7 +15,7 @@ from .words import (FAILED, INTERCEPTORS, MANY_MS, REFUSED, RETRIES,
 
 
 @cluster_test("Interceptors run in order and can reply without the handler",
-              part="B", points=2, nodes=2, rule=INTERCEPTORS,
+              part="A", points=2, nodes=2, rule=INTERCEPTORS,
               hint="await_next_server(rest) calls interceptor rest.next and "
                    "passes {rest.next + 1} to that interceptor. After the "
                    "last interceptor, await_next_server calls the handler.")

@@ -118,7 +118,7 @@ async def warmup_future(c):
 
 
 @test("await_retry doubles its pause each time, up to the cap",
-      part="warmup", points=2, nodes=1, rule=f"{WARMUP}, await_retry",
+      part="B", points=2, nodes=1, rule=f"{WARMUP}, await_retry",
       clocks=_FAST_CLOCK,
       hint="Pause for base_ms, then 2 * base_ms, and so on, but never longer "
            "than cap_ms. Do not pause after the last attempt.")
@@ -172,7 +172,7 @@ async def warmup_retry(c):
         ["attempt 0"])
 
 
-@test("await_ticks stays on schedule after a slow tick", part="warmup",
+@test("await_ticks stays on schedule after a slow tick", part="B",
       points=2, nodes=1, rule=f"{WARMUP}, await_ticks", clocks=_FAST_CLOCK,
       wraps_ms=1000,
       hint="Tick k is due at start + k * period_ms. Sleep until that time, "
@@ -248,7 +248,7 @@ async def warmup_all(c):
 
 
 @test("await_race returns the first success and cancels the rest",
-      part="warmup", points=2,
+      part="B", points=2,
       nodes=1, rule=f"{WARMUP}, await_race",
       hint="A job that fails does not win. When a job succeeds, cancel the "
            "other jobs and wait until they have finished.")

@@ -276,7 +276,7 @@ async def busy_applier_reports(c: Cluster) -> None:
 
 
 @_check("The search for conflict_index stops after the base", nodes=5,
-        peers=[2, 3, 4, 5], rule="labs/3-replication/README.md, Task 2d")
+        part="B", peers=[2, 3, 4, 5], rule="labs/3-replication/README.md, Task 2d")
 async def conflict_after_base(c: Cluster) -> None:
     """The follower has four entries of term 1, and two are compacted."""
     two, three = await sit(c, 2, 3)
@@ -288,7 +288,8 @@ async def conflict_after_base(c: Cluster) -> None:
             expected="conflict_index 3, the first entry after the base")
 
 
-@_check("A request may start in the compacted part of the log", rule=APPEND_2)
+@_check("A request may start in the compacted part of the log", part="B",
+        rule=APPEND_2)
 async def request_overlaps_base(c: Cluster) -> None:
     """Entries 1 to 3 are compacted. Requests then repeat some of them."""
     two, _ = await sit(c, 2, 3)
@@ -305,7 +306,7 @@ async def request_overlaps_base(c: Cluster) -> None:
 
 
 @_check("A snapshot raises the commit index and the applied index",
-        rule=RESTORED)
+        part="B", rule=RESTORED)
 async def snapshot_raises_indexes(c: Cluster) -> None:
     """A follower with three uncommitted entries receives their snapshot."""
     two, _ = await sit(c, 2, 3)
@@ -322,7 +323,7 @@ async def snapshot_raises_indexes(c: Cluster) -> None:
 
 
 @_check("The applier waits for a snapshot that has moved the base",
-        needs="snapshot_raises_indexes", rule=RESTORED)
+        part="B", needs="snapshot_raises_indexes", rule=RESTORED)
 async def base_moves_first(c: Cluster) -> None:
     """A snapshot compacts three entries, and replication_restored is called
     5 ms later. Five entries are committed in between."""

@@ -170,7 +170,7 @@ async def late_requests(c):
 
 
 @test("A rejection carries conflict_term and conflict_index",
-      part="A", points=1, peers=[2, 3],
+      part="B", points=1, peers=[2, 3],
       config=CALM, logs={1: [1, 1, 2, 2, 2, 4]}, needs="stores_entries",
       rule=REPLY)
 async def conflict_hints(c):

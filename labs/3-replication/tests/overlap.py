@@ -163,7 +163,7 @@ class Leaders:
 
 
 @test("Concurrent AppendEntries requests are handled correctly",
-      part="A", points=1,
+      part="B", points=1,
       peers=[2, 3], config=dict(CALM, store_sync_ms=60), seeds=3,
       needs="stores_entries", rule="Raft paper, Figure 2, AppendEntries RPC",
       about="durable")

@@ -319,7 +319,7 @@ async def _persist(c, node):
 
 
 @test("A snapshot shows a single moment while commands continue",
-      part="A", points=1,
+      part="D", points=1,
       nodes=1, config=ALONE, needs="sets_and_gets", rule=STATE, safety=True)
 async def snapshot_of_one_moment(c):
     """Three things happen while the node is taking a 4 MB snapshot. A session

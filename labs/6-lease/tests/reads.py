@@ -42,7 +42,7 @@ class LeasedStalls(Stalls):
         await self.check_answers()
 
 
-@test("A read under a lease still waits for the current state", part="B",
+@test("A read under a lease still waits for the current state", part="C",
       points=2, peers=[2, 3], config=SHORT_LEASE, worlds=("sim",),
       needs="no_round", own_labs=True, rule=ONLY_THE_ROUND)
 async def current_state(c: Cluster) -> None:
