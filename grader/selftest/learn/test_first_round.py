@@ -1,8 +1,8 @@
-"""The first round in a self-study workspace, on the model's code: its checks,
-its milestones on real processes, and the way to and from a model answer.
+"""The two rounds of a self-study workspace, on the model's code: their checks,
+their demos on real processes, and the way to and from a model answer.
 
-CI runs the checks together, at each milestone and at the end of each lab's
-round. The full run checks every step on the code that a learner has by then.
+CI runs the checks together, before the route leaves a lab or runs a demo. The
+full run checks every step on the code that a learner has by then.
 """
 
 import json
@@ -20,12 +20,33 @@ from learner import Screen, Workspace
 from packing import archive, files
 from paths import ROOT
 from shared_objects import share_objects
+from store_client import wait_until
 
 SLOW = 65
-REPLIES = {
-    "election": r"node (\d) leads in term.*node (?!\1)\d leads in term",
-    "replication": r"applied at index.*applied at index.*commands applied: 2",
-    "kv": r'OK.*"blue".*"blue"'}
+_TABLE = r"applied +keys"  # How far a follower has come depends on the machine.
+# What each chapter's opening prints, by its first step.
+FAULTS = {
+    "kv/2a": r"OK.*kv/2b.*kv/2c",
+    "persistence/2d": r'"pink"',
+    "replication/2c": rf"none was lost.*{_TABLE}",
+    "replication/4c": r"OK.*OK.*step kv/5",
+    "kv/7": r"\) 1.*\) 1.*\) 2.*\"2\"",
+    "rpc/5a": r"RPC_UNREACHABLE"}
+# What each milestone prints, by the step before it.
+GAINS = {
+    "rpc/4b": r'"hi".* 5  fine',
+    "election/7": r"node (\d) leads in term.*node (?!\1)\d leads in term",
+    "replication/7b": r"applied at index.*applied at index.*commands applied: 2",
+    "kv/1b": r'OK.*"blue".*"blue"',
+    "kv/2e": r"\) 1.*\) 2.*\) 1.*\) 0.*OK.*\(nil\).*\) 1.*OK",
+    "persistence/7b": r'node 1 failed to start.*"blue"',
+    "replication/10c": rf"none was lost.*{_TABLE}",
+    "persistence/12": r'OK.*OK.*OK.*"blue"',
+    "kv/6": rf"OK.*OK.*{_TABLE}",
+    "kv/12": r'\) 1.*\) 1.*killed.*\) 1.*"1"',
+    "rpc/7c": r'"hi"',
+    "rpc/10e": r"TIMEOUT.*\) \d\d?\n.*TIMEOUT.*\) 1?\d?\d\n",
+    "rpc/13d": r'"YES"'}
 
 
 def sources(work):
@@ -40,44 +61,75 @@ def in_kit(work, *variables):
         stderr=subprocess.STDOUT).stdout
 
 
+def try_out(work, milestone):
+    """Types what a milestone suggests, and returns the demo's output."""
+    with subprocess.Popen(
+            ["make", "-s", *milestone.args], cwd=work.home, env=work.env,
+            text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as demo:
+
+        def is_linked(peer):
+            print(f"@1 rpc.up {peer}", file=demo.stdin, flush=True)
+            return next(line for line in demo.stdout
+                        if "(integer)" in line).endswith("1\n")
+
+        print("patience 180", file=demo.stdin)
+        if "LAB=rpc" in milestone.args:  # No person types before the nodes dial.
+            for peer in (2, 3) if "NODES=3" in milestone.args else (2,):
+                wait_until(lambda: is_linked(peer), f"a link to node {peer}")
+        typed = re.findall("`(.*?)`", "".join(milestone.things_to_try))
+        print(*typed, sep="\n", file=demo.stdin)
+        demo.stdin.close()
+        output = demo.stdout.read()
+    assert demo.returncode == 0 and "unknown command" not in output, output
+    return output
+
+
 class FirstRound(unittest.TestCase):
     def test_the_checks_pass_and_the_milestones_run(self):
         # At `open`, the model also has to bring lab 3's private headers.
         work = Workspace(self.addCleanup, "GUIDANCE=open")
         share_objects(work.home)
         progress = Progress(ROOT, work.home / "labs", CourseFile())
-        steps = [step for step in progress.steps
-                 if step.round == route.FIRST_ROUND]
-        ends = {step.lab: step for step in steps}.values()
-        reached, unchecked = [], []
-        for step in steps:
+        shown, reached, unchecked = [], [], []
+        for step in progress.steps:
+            if step.round == route.NO_ROUND:
+                break
+            opening = milestones.opening(progress, step)
+            if opening:
+                shown.append(step.id)
+                self.assertRegex(try_out(work, opening),
+                                 "(?s)" + FAULTS[step.id])
             unchecked.append(step.id)
             milestone = milestones.of(progress, step)
-            if not (IS_FULL or milestone or step in ends):
+            if not (IS_FULL or milestone or step is progress.stretch(step)[-1]):
                 continue
-            work.run("grader/learn", step.id, "--use-model", "--yes")
+            if step.round == route.FIRST_ROUND:
+                work.run("grader/learn", step.id, "--use-model", "--yes")
+            else:  # This is the same code, without its layout.
+                work.solve(step.folder, step.task.label)
             with self.subTest(step.id):
                 work.run("grader/grade", *unchecked, "--world=sim",
                          "--no-memory-checks",
                          *([] if IS_FULL else ["--seeds=2"]))
             unchecked.clear()
             if milestone:
-                reached.append(step.lab)
-                typed = re.findall("`(.*?)`", "".join(milestone.things_to_try))
-                output = subprocess.check_output(
-                    ["make", "-s", *milestone.args], cwd=work.home, text=True,
-                    env=work.env,
-                    input="\n".join(["patience 180", *typed, ""]))
-                self.assertRegex(output, "(?s)" + REPLIES[step.lab])
-                self.assertNotRegex(output, r"\(error\)|unknown command")
-        self.assertEqual(reached, list(REPLIES))
+                reached.append(step.id)
+                output = try_out(work, milestone)
+                self.assertRegex(output, "(?s)" + GAINS[step.id])
+                self.assertNotRegex(output, r"\(error\) (?!RPC_)")
+            if step.id == "kv/1b":
+                self.check_which_stubs_are_blamed(work)
+        self.assertEqual((shown, reached), (list(FAULTS), list(GAINS)))
 
+    def check_which_stubs_are_blamed(self, work):
+        written = (work.home / "labs/5-kv/state.c").read_text()
         work.save("labs/5-kv/state.c",
                   (ROOT / "labs/5-kv/state.c").read_text())
         for test, is_deferred in ("sets_and_gets", False), ("keys", True):
             report = work.run("grader/grade", f"kv/{test}", "--world=sim",
                               "--no-memory-checks", status=1)
             self.assertEqual("once.c" in report, is_deferred, report)
+        work.save("labs/5-kv/state.c", written)
 
     def test_a_stuck_learner_continues_and_returns_in_a_low_panel(self):
         work = Workspace(self.addCleanup)
