@@ -108,7 +108,7 @@ def add_files(package: ModuleType, lab: pathlib.Path) -> None:
 
 def _lost_name(module: str, name: str) -> Any:
     """Looks up a name that a module lacks. Kit 1.10 kept such names in
-    retired.py."""
+    the module `retired`."""
     package, _, last = module.rpartition(".")
     if not name.startswith("__") and name not in ("FILES", "conclave_test"):
         for frozen in _frozen_modules(package, last, "retired"):
