@@ -31,7 +31,7 @@ from .reports.report import Report
 
 # The fields of a report that the screen shows first, and those that it omits.
 _FIRST = ("rule", "expected", "actual", "measured", "cause", "waiting",
-          "exited", "noticed", "location", "note", "also")
+          "exited", "noticed", "location", "note")
 _OMITTED = "test of", "debug"
 _MAX_UNEXPLAINED = 3
 _ALL_ROWS = 1 << 30  # The screen scrolls.

@@ -7,6 +7,7 @@ import re
 from typing import List, Optional, Sequence, Tuple
 
 from ..course.results import TestResult
+from ..course.spec import PEER
 from ..observed import waits
 from .bug import show
 from .sources import Place, Sources
@@ -14,32 +15,26 @@ from .sources import Place, Sources
 MAX_REQUESTS = 2
 MAX_LOOPS = 2
 MIN_WAIT_MS = 500  # a younger request is probably just in flight
-STUCK_MS = 1000    # the same, if the test did not wait for it
 
-_SLEEP = "sleep"   # the runtime's name for the wait of await_sleep
 _LOOP = re.compile(r"\s*(while|for|do|list_each\w*)\b")
 
 
 def unanswered(test: TestResult, sources: Sources) -> List[str]:
-    """Where requests wait in lab code, if that can explain the failure."""
-    if test.headline.broken and not test.headline.waited:
+    """Where requests wait in lab code, if the failure is that wait."""
+    if not test.headline.waited:
         return []
-    least_ms = MIN_WAIT_MS if test.headline.waited else STUCK_MS
+    # Scripted peers may hold back a client's request while they await a frame.
+    only_handlers = test.kind == PEER and test.evidence.awaited_node
     found: List[Tuple[waits.Wait, str, List[Place]]] = []
-    sleeping: List[Place] = []
     for node, log in test.logs.items():
         for line in log:
             wait = waits.Wait.parse(line[len(waits.PREFIX):]) \
                 if line.startswith(waits.PREFIX) else None
             stack = _calls(sources.places(wait.stack)) if wait else []
-            if wait and wait.what == _SLEEP:
-                sleeping += stack[:1]
-            if wait and stack and wait.ms >= least_ms and \
+            if wait and stack and wait.ms >= MIN_WAIT_MS and \
+                    (wait.is_handler or not only_handlers) and \
                     all(stack[0] != other[0] for _, _, other in found):
                 found.append((wait, node, stack))
-    if not test.headline.waited:
-        # A sleep ends by itself, as does the queue behind it at a slow disk.
-        found = [one for one in found if one[2][0] not in sleeping]
     found.sort(key=lambda one: -one[0].ms)
     lines: List[str] = []
     for wait, node, stack in found[:MAX_REQUESTS]:

@@ -200,6 +200,8 @@ def result_text(words: Sequence[Word], reply: Any) -> Optional[str]:
         return ""
     elif reply == b"OK":
         return "OK"
+    elif head[0] == "RPC.CALL" and reply == b"":
+        return "OK, with an empty reply"
     elif head[0] in _PROPOSALS and isinstance(reply, list) and len(reply) > 1:
         return f"PROPOSED_OK, index {reply[0]}, term {reply[1]}"
     return None

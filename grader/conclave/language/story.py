@@ -26,7 +26,7 @@ SHOW_ALIKE = 6     # steps in a row that differ in nothing but numbers; of more
                    # the first two and the last two
 _MAX_CYCLE = 4     # steps that repeat as a group
 _NUMBERS = re.compile(r"[\d.]+")
-MAX_TEXT = 160     # characters of one step
+MAX_TEXT = 400     # characters of one step
 # Of each task for itself: while one waits, what others do is told.
 _is_quiet = ContextVar("_is_quiet", default=False)
 

@@ -42,11 +42,15 @@ _RULES_OF_LABS = {
     ("kv",): ("state",)}
 
 
-def are_shown(lab: str) -> bool:
-    """Whether the course gives hints in a lab, such as "election"."""
+def _level(lab: str) -> str:
     folder = next((one.name for one in ROOT.glob("labs/[0-9]*-*")
                    if name_of(one.name) == lab), "")
-    return guidance.level(ROOT, None, folder) != guidance.OPEN
+    return guidance.level(ROOT, None, folder)
+
+
+def are_shown(lab: str) -> bool:
+    """Whether the course gives hints in a lab, such as "election"."""
+    return _level(lab) != guidance.OPEN
 
 
 def withhold(result: TestResult) -> None:
@@ -60,14 +64,25 @@ def withhold(result: TestResult) -> None:
         result.amend(check=replace(result.verdict.check, hint=""))
 
 
+def needs_no_request(result: TestResult) -> bool:
+    """A hint that is only a guess comes on request, unless the lab is guided."""
+    return _is_certain(result) or _level(result.name.partition("/")[0]) == guidance.GUIDED
+
+
+def _is_certain(result: TestResult) -> bool:
+    """Whether the hint is about what the run showed, or says how to run the test."""
+    evidence = result.evidence
+    return bool(
+        result.location and evidence.diagnosis_label != "exited"
+        or result.headline.defect or result.hint.startswith(NOTHING_LOST)
+        or not (result.was_run and result.counts)
+        or result.part == own_tests.PART or result.kind == HUNTING)
+
+
 def shown(result: TestResult) -> str:
     """The hint, as the terminal, the page and `make debug` print it."""
     hint = result.evidence.line_hint or result.hint
-    # These hints are about what was observed, or say how to run the test.
-    is_certain = result.location or result.headline.defect \
-        or not (result.was_run and result.counts) \
-        or result.part == own_tests.PART or result.kind == HUNTING
-    return hint if is_certain or not hint else POSSIBLY + hint
+    return hint if _is_certain(result) or not hint else POSSIBLY + hint
 
 
 def of_rule(rule: Rule, test_name: str) -> str:
@@ -79,17 +94,12 @@ def of_rule(rule: Rule, test_name: str) -> str:
     return rule.hint
 
 
-def consistent(hint: str, result: TestResult, is_own_rule: bool = False
-               ) -> str:
+def consistent(hint: str, result: TestResult) -> str:
     """If no crash undid a write, a sync of a file would have changed nothing.
-    A check that cites another rule than its test is not about the crash."""
-    evidence, is_about_syncs = result.evidence, result.broken in _ABOUT_SYNCS
-    if hint and is_about_syncs and evidence.disk_failed:
+    That fact then replaces any advice about syncs."""
+    evidence = result.evidence
+    if hint and result.broken in _ABOUT_SYNCS and evidence.disk_failed:
         return _AFTER_FAILURE
-    if not (hint and evidence.lost_nothing):
+    if not (evidence.lost_nothing and "sync" in hint.lower()):
         return hint
-    facts = NOTHING_LOST if evidence.has_own_files \
-        else f"{NOTHING_LOST} {BUFFERED}"
-    if is_about_syncs:
-        return facts
-    return f"{hint} {facts}" if is_own_rule else hint
+    return NOTHING_LOST if evidence.has_own_files else f"{NOTHING_LOST} {BUFFERED}"

@@ -10,9 +10,12 @@ from conclave import Cluster, Failure, test as scenario
 from conclave.course import causes, tasks
 from conclave.course.results import LabResult, Run, TestResult
 from conclave.course.rule import Rule
-from conclave.engine import evidence, verdict
+from conclave.engine import disk_evidence, evidence, verdict
+from conclave.language import calls
 from conclave.language.client import pairs_in
+from conclave.language.scene import Scene
 from conclave.observed import commands, exchanges, own_log
+from conclave.observed.disk_events import Crash
 from conclave.observed.frames import (Frame, Method, encode_reply,
                                       encode_request)
 from conclave.observed.record import Record
@@ -42,7 +45,7 @@ class Choice(unittest.TestCase):
             if own:
                 cls.steps[own[0]] = at
 
-    def test_safety_comes_first_and_then_the_earliest_check(self):
+    def test_the_earliest_check_comes_first_unless_feedback_is_official(self):
         kinds = {"passed": {"status": "passed"}, "failed": {},
                  "safety test": {"safety": True},
                  "violation": {"violated": "vote-once"}}
@@ -59,7 +62,8 @@ class Choice(unittest.TestCase):
                              failed_check=result(check, points=0)))
             failed = [name for name in drawn if drawn[name] != "passed"]
             unsafe = [name for name in failed if drawn[name] != "failed"]
-            self.assertEqual(telling.most_telling(lab).name,
+            self.assertEqual(telling.most_telling(lab).name, f"election/{failed[0]}")
+            self.assertEqual(telling.most_telling(lab, safety_first=True).name,
                              f"election/{(unsafe or failed)[0]}")
 
     def test_a_safety_test_of_an_unwritten_step_waits(self):
@@ -67,13 +71,13 @@ class Choice(unittest.TestCase):
         run = Run("own", [result(first), result(later, safety=True)])
         for stub in first, later:
             lab = lab_of(run, stub_steps=[self.steps[stub]])
-            self.assertIs(telling.most_telling(lab), run.tests[0])
+            self.assertIs(telling.most_telling(lab, safety_first=True), run.tests[0])
 
     def test_a_skipped_safety_test_stands_for_its_prerequisite(self):
         first, needed, skipped, *_ = self.steps
         tests = [result(first), result(needed), result(
             skipped, safety=True, was_run=False, needs=f"election/{needed}")]
-        self.assertIs(telling.most_telling(lab_of(Run("own", tests))),
+        self.assertIs(telling.most_telling(lab_of(Run("own", tests)), safety_first=True),
                       tests[1])
 
     def test_a_stopped_grade_shows_the_stack_that_failed(self):
@@ -158,6 +162,20 @@ class Evidence(unittest.TestCase):
         self.assertIn("granted [frames 1, 2]", self.vote(5))
         self.assertIn("granted (reply in flight)", self.vote(5, True))
         self.assertIn("granted (too late", self.vote(100_001))
+
+    def test_an_unsynced_change_of_a_recovery_explains_nothing_until_the_node_acts(self):
+        change = mock.Mock(node=1, time_us=20)
+        for crash_us, sent_us, is_irrelevant in (10, 5, True), (10, 25, False), (30, 5, False):
+            record = Record(print)
+            record.frames.append(Frame("PING", 0, 1, b"", time_us=sent_us, frm=1))
+            self.assertEqual(disk_evidence._is_of_recovery(
+                change, mock.Mock(events=[Crash(crash_us, 1, True)]), Scene([1], record),
+                record.moment(40)), is_irrelevant)
+
+    def test_a_result_is_never_blank(self):
+        for blank in "", repr(b""):
+            self.assertRegex(Failure("a reply", blank).observed, r"^\w")
+        self.assertRegex(calls.result_text(["RPC.CALL"], b""), "^OK")
 
     def test_start_up_lines_do_not_displace_the_labs_own(self):
         topics = own_log.topics_in([b'LOG(\n"move", "wal");'])

@@ -185,7 +185,7 @@ class Screen(unittest.TestCase):
         self.assertNotIn("\x1b", text)
         self.assertNotIn("\0", text)
         for words in ("expected  <yes>", "1. it began", "node 1    said",
-                      "1 -> 2", "Look.", "--replay fake/b:1",
+                      "1 -> 2", "-v adds a hint", "--replay fake/b:1",
                       "Lab 0: Fake", "A: one", "B: two", "Total",
                       "The grader itself failed in 1 test (fake/c)"):
             self.assertIn(words, text)

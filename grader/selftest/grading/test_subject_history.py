@@ -177,7 +177,7 @@ class Commands(unittest.TestCase):
 
     def test_a_shortened_history_keeps_its_subject_and_its_end(self):
         full = {"history": ["of key x:", *map(str, range(30))]}
-        for height in range(2, 31):
+        for height in range(4, 32):
             shown = explanation.fit(full, height, 100)[0]["history"]
             self.assertEqual((len(shown), shown[0][:9], shown[-1]),
                              (height, "of key x:", "29"))

@@ -13,7 +13,7 @@ import unittest
 from conclave.bugs import planted
 from conclave.course import discover
 from conclave.course.spec import SIM
-from conclave.reports.hints import BUFFERED, NOTHING_LOST
+from conclave.reports.hints import BUFFERED
 from paths import ROOT
 from transcripts import assert_transcript
 
@@ -36,7 +36,7 @@ def grade(*args):
 
 def last_screen(report):
     """From the last failure's heading on."""
-    return re.split(r"(?m)^(?=[A-Z]+ \w+/\w+(?: \(|: ))", report)[-1]
+    return re.split(r"(?m)^(?=[A-Z]+ \w+/\w+(?: \(|: |$))", report)[-1]
 
 
 def fields_of(text):
@@ -81,9 +81,7 @@ class Screens(unittest.TestCase):
         fields = fields_of(screen)
         if "undid no disk operation" in fields.get("disk", ""):
             hint = " ".join(fields.get("hint", "").split())
-            self.assertTrue(NOTHING_LOST in hint
-                            or "sync" not in hint.replace(BUFFERED, ""),
-                            screen)
+            self.assertNotIn("sync", hint.replace(BUFFERED, ""), screen)
 
     def check_against_trace(self, report, fields):
         run = re.search(r"--replay (\S+)", fields["replay"])[1]

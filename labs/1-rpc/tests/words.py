@@ -51,9 +51,12 @@ def check_answer(c: Any, reply: Any, wanted: Any, what: str,
                  hint: Optional[str] = None) -> None:
     """A command was answered just so; wanted may name an error."""
     good = failed(reply, wanted) if isinstance(wanted, str) else reply == wanted
+    observed = short(reply)
+    if isinstance(wanted, str) and isinstance(reply, bytes):  # An error was wanted.
+        observed = "OK" if reply == b"OK" else f"OK, with the reply {observed}"
     c.check(good and not (isinstance(reply, RespError)
                           and not isinstance(wanted, str)),
-            expected=f"{what}: {short(wanted)}", observed=short(reply),
+            expected=f"{what}: {short(wanted)}", observed=observed,
             hint=hint)
 
 
