@@ -26,6 +26,8 @@
 #include "outcome.h"
 #include "trace.h"
 
+#define ROOM_PAUSE_MS 100 /* between attempts on a full disk */
+
 /* An operation that has ended and is to be reported. */
 struct completion {
     struct list link; /* in disk->completed */
@@ -93,6 +95,8 @@ static void run_sync(uv_work_t *job)
     uint64_t begun_ns = uv_hrtime();
     if (sync->disk->sync_delay_ms > 0)
         uv_sleep(sync->disk->sync_delay_ms);
+    if (sync->needs_room)
+        uv_sleep(ROOM_PAUSE_MS);
     if (sync->file)
         disk_file_apply(sync);
     else
@@ -107,7 +111,8 @@ static struct list *queue_of(struct disk_sync *sync)
 }
 
 /* Labs are promised that a failed sync has no effect. Linux may keep any part of
- * it, so the node continues only if the host could undo that part. */
+ * it, so the node continues only if the host could undo that part. It never can
+ * for the directory. */
 static void handle_failed_sync(const struct disk_sync *sync)
 {
     const char *name = sync->file ? sync->file->name : "the data directory";
@@ -129,6 +134,11 @@ static void on_synced(uv_work_t *job, int status)
     struct host_disk *disk = sync->disk;
     struct disk_file *file = sync->file;
     struct list *queue = queue_of(sync);
+    /* The node sees only a slow sync, and later ones stay queued behind it. */
+    if (sync->needs_room && disk->waits_for_room && !disk->is_stopped) {
+        start_sync(sync);
+        return;
+    }
     disk->sync_count--;
     disk->usual_us += (sync->took_us - disk->usual_us) / 8;
     list_remove(&sync->link);

@@ -59,6 +59,7 @@ struct disk_sync {
     uint64_t durable_len;   /* of the file, afterwards */
     int64_t took_us;        /* from its start to its end */
     bool is_undone;         /* it failed, and the real file is as it was */
+    bool needs_room;        /* its next step on a name found the disk full */
 };
 
 /* Adds a change. */

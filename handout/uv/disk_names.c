@@ -177,11 +177,16 @@ void disk_names_apply(struct disk_sync *sync)
 {
     int folder_fd = sync->disk->folder_fd;
     int error = 0;
-    for (struct list *at = sync->work.next; at != &sync->work && error == 0;
-         at = at->next) {
+    list_each(at, &sync->work) {
         struct step *step = list_entry(at, struct step, link);
         error = take_step(folder_fd, step);
+        if (error != 0)
+            break;
+        list_remove(at);
+        free(step);
     }
+    /* A step that failed has changed nothing, unlike an fsync that failed. */
+    sync->needs_room = disk_outcome(error) == DISK_FULL;
     if (error == 0 && fsync(folder_fd) != 0)
         error = errno;
     /* A name that vanished behind our back is no answer to the node. */

@@ -28,11 +28,12 @@ int disk_remove(struct host_disk *disk, struct disk_file *file);
 /* Frees a file that has no syncs, with its changes. */
 void disk_forget(struct host_disk *disk, struct disk_file *file);
 
-/* Takes a sync's steps in the real folder, in their order, up to the first
- * that fails, and makes them durable. Runs in the pool. */
+/* Takes a sync's steps in the real folder, in their order, and makes them
+ * durable. A step that fails stays in the sync, with all later ones. Runs in
+ * the pool. */
 void disk_names_apply(struct disk_sync *sync);
 
-/* After disk_names_apply has succeeded, in the loop: frees the steps. */
+/* After disk_names_apply has ended for good, in the loop: frees what is left. */
 void disk_names_settle(struct disk_sync *sync);
 
 void disk_steps_free(struct list *steps);

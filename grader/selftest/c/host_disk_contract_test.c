@@ -4,7 +4,8 @@
  * Both disks run the same random operations. Each of the real host's system calls
  * fails in turn, and the simulator then fails the same operation. After every
  * operation, the results, the visible files and the durable files must be equal.
- * Only a failed sync may stop the real host instead.
+ * Only a failed sync may stop the real host instead. With some seeds, a rename or
+ * removal finds the disk full, and the node must not notice.
  */
 #define _GNU_SOURCE
 
@@ -28,40 +29,42 @@ static struct fault {
     bool is_armed;       /* calls count only during the tested operations */
     enum disk_kind kind; /* of the current operation */
     bool has_struck;     /* during that operation */
+    int name_error;      /* the errno of a failed rename or removal */
+    int error;           /* the errno of the call that has failed */
 } * fault;
 
 static struct disk *simulated;
 
-static bool call_fails(void)
+static bool call_fails(int error)
 {
     if (!fault->is_armed || --fault->calls_left != 0)
         return false;
     fault->has_struck = true;
-    errno = EIO;
+    errno = fault->error = error;
     return true;
 }
 
 /* selftest.mk makes the linker send the host's system calls here. */
-#define WRAP(type, name, parameters, call) \
-    type __real_##name parameters;         \
-    type __wrap_##name parameters;         \
-    type __wrap_##name parameters          \
-    {                                      \
-        return call_fails() ? -1 : (call); \
+#define WRAP(type, name, parameters, error, call) \
+    type __real_##name parameters;                \
+    type __wrap_##name parameters;                \
+    type __wrap_##name parameters                 \
+    {                                             \
+        return call_fails(error) ? -1 : (call);   \
     }
 
-WRAP(int, fsync, (int fd), 0)
-WRAP(int, fdatasync, (int fd), 0)
-WRAP(int, ftruncate, (int fd, off_t len), __real_ftruncate(fd, len))
-WRAP(ssize_t, pread, (int fd, void *data, size_t len, off_t at),
+WRAP(int, fsync, (int fd), EIO, 0)
+WRAP(int, fdatasync, (int fd), EIO, 0)
+WRAP(int, ftruncate, (int fd, off_t len), EIO, __real_ftruncate(fd, len))
+WRAP(ssize_t, pread, (int fd, void *data, size_t len, off_t at), EIO,
      __real_pread(fd, data, len, at))
-WRAP(ssize_t, pwrite, (int fd, const void *data, size_t len, off_t at),
+WRAP(ssize_t, pwrite, (int fd, const void *data, size_t len, off_t at), EIO,
      __real_pwrite(fd, data, len, at))
-WRAP(int, openat, (int fd, const char *name, int flags, mode_t mode),
+WRAP(int, openat, (int fd, const char *name, int flags, mode_t mode), EIO,
      __real_openat(fd, name, flags, mode))
 WRAP(int, renameat, (int fd, const char *name, int to_fd, const char *to),
-     __real_renameat(fd, name, to_fd, to))
-WRAP(int, unlinkat, (int fd, const char *name, int flags),
+     fault->name_error, __real_renameat(fd, name, to_fd, to))
+WRAP(int, unlinkat, (int fd, const char *name, int flags), fault->name_error,
      __real_unlinkat(fd, name, flags))
 
 static struct disk_op draw_operation(void)
@@ -85,13 +88,16 @@ static void compare_operation(struct disk_op op, bool may_fail)
 {
     char error[DISK_MAX_ERROR];
 
-    *fault = (struct fault){fault->calls_left, may_fail, op.kind, false};
+    fault->is_armed = may_fail;
+    fault->kind = op.kind;
+    fault->has_struck = false;
     finish(op);
     fault->is_armed = false;
     if (fault->has_struck && result.outcome != OK)
         disk_set(simulated, "error_at=1,1", error);
     struct disk_work *work = disk_issue(simulated, &op, 0);
     disk_finish(simulated, work);
+    check_number("the simulator stops the node", false, disk_stops_node(work));
     check_number("outcome", work->outcome, result.outcome);
     check_number("size", (int64_t)work->size, (int64_t)result.size);
     check_bytes("data", work->len > 0 ? (char *)work->data : "", work->len);
@@ -118,6 +124,7 @@ static void use_disks(const char *directory, unsigned seed)
     srand(seed);
     simulated = disk_new(seed, 1);
     open_disk(directory);
+    disk.waits_for_room = true;
     for (int step = 0; step < OPERATIONS && !has_failed; step++) {
         compare_operation(draw_operation(), true);
         compare_operation(on_path(DISK_LIST, NULL), false);
@@ -141,7 +148,8 @@ static int run(const char *directory, unsigned seed, int failing_call)
         snprintf(path, sizeof path, "%s/%s", directory, names[i]);
         unlink(path);
     }
-    *fault = (struct fault){.calls_left = failing_call};
+    *fault = (struct fault){.calls_left = failing_call,
+                            .name_error = seed % 4 == 0 ? ENOSPC : EIO};
     if (fork() == 0) {
         use_disks(directory, seed);
         fflush(stdout);
@@ -154,7 +162,7 @@ static int run(const char *directory, unsigned seed, int failing_call)
 int main(void)
 {
     char directory[] = "/tmp/conclave-contract-XXXXXX";
-    int stops = 0, survived_faults = 0;
+    int stops = 0, survived_faults = 0, waits = 0;
 
     test = "disk contract";
     setenv("UV_THREADPOOL_SIZE", "1", 1);
@@ -168,7 +176,8 @@ int main(void)
             bool is_sync = fault->kind == DISK_SYNC ||
                            fault->kind == DISK_SYNC_DIR;
 
-            if (status == EXIT_FATAL && is_sync && fault->has_struck) {
+            if (status == EXIT_FATAL && is_sync && fault->has_struck &&
+                fault->error != ENOSPC) {
                 stops++;
             } else if (status != 0) {
                 printf("FAIL seed %u, call %d: status %d\n", seed, call,
@@ -178,11 +187,12 @@ int main(void)
                 break;
             } else {
                 survived_faults++;
+                waits += fault->error == ENOSPC;
             }
         }
     }
     remove_folder(directory);
     printf("%d faults stopped the host, and it survived %d\n", stops,
            survived_faults);
-    return has_failed || stops == 0 || survived_faults == 0;
+    return has_failed || stops == 0 || survived_faults == 0 || waits == 0;
 }
