@@ -17,6 +17,8 @@ def setting_text(word: str) -> str:
     if name == "full":
         return "free space is back to normal" if int(value) >= 1 << 30 \
             else f"capacity is {value} bytes"
+    if name == "full_at_sync":
+        return f"a full disk fails the {'write' if value == '0' else 'sync'}"
     if name == "fail_at":
         return "no sync will fail" if value == "0" \
             else f"sync #{value} from now will fail"

@@ -47,6 +47,7 @@ class Sync:
     ended_us: Optional[int] = None  # None: it never completed
     has_failed: bool = False
     losses: List[Loss] = field(default_factory=list)
+    is_full: bool = False           # why it failed
 
 
 @dataclass(frozen=True)
@@ -104,7 +105,8 @@ class DiskHistory:
             self.events.append(self._syncs[node, words[0]])
         elif what == "synced":
             sync = self._syncs.pop((node, words[0]))
-            sync.ended_us, sync.has_failed = time_us, words[1] == "failed"
+            sync.ended_us, sync.has_failed = time_us, words[1] != "ok"
+            sync.is_full = words[1] == "full"
             self._losses = sync.losses
         elif what == "error":
             self.events.append(Error(time_us, node, words[0], _name(words[1]),

@@ -40,7 +40,9 @@ def describe(event: Event) -> str:
     if event.ended_us is None:
         return f"{text} (not completed)"
     if event.has_failed:
-        return f"{text} failed (injected), which {_effect(event)}"
+        why = "the disk is full" if event.is_full else "injected"
+        effect = _effect(event) if event.name else "stopped the node"
+        return f"{text} failed ({why}), which {effect}"
     return f"{text} ({(event.ended_us - event.time_us) / 1000:.1f} ms)"
 
 

@@ -21,6 +21,7 @@
 static struct disk *disk;
 static struct disk_work *works[MAX_WORKS]; /* in the order of issue */
 static int work_count;
+static bool is_over; /* the life ends before its last step */
 static uint64_t now_us = 1, alarm_us = UINT64_MAX;
 
 /* ---- The host ------------------------------------------------------------ */
@@ -101,10 +102,13 @@ static void finish_first(void)
     if (now_us < work->due_us)
         now_us = work->due_us;
     disk_finish(disk, work);
-    if (work->outcome == DISK_ERROR)
+    if (work->is_sync && work->outcome != OK)
         world->has_failed = true;
-    conclave_node()->disk_done(work->token, work->outcome, work->data,
-                               work->len, work->size);
+    if (disk_stops_node(work))
+        is_over = true;
+    else
+        conclave_node()->disk_done(work->token, work->outcome, work->data,
+                                   work->len, work->size);
     disk_work_free(work);
 }
 

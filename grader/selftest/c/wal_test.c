@@ -23,7 +23,6 @@
 #define FLIPS  100 /* of each, one bit a time */
 
 static uint64_t steps_left; /* of this life */
-static bool is_over;        /* it ends before that */
 
 /* ---- A life -------------------------------------------------------------- */
 
@@ -97,17 +96,6 @@ static void sync_and_note(void *arg)
     }
 }
 
-/* The folder has other users, whose failed syncs take names away. */
-static void neighbour(void *arg)
-{
-    while (await_sleep_us(100 + draw(8000)) == OK) {
-        await_disk_write("other.new", 0, bytes_text("other"));
-        await_disk_sync("other.new");
-        await_disk_rename("other.new", "other");
-        await_disk_sync_dir();
-    }
-}
-
 static void live(void *arg)
 {
     uint64_t rounds = 1 + draw(60);
@@ -123,8 +111,6 @@ static void live(void *arg)
         find_state(&world->before_last, 0);
     else
         find_state(&world->durable, world->acked);
-    if (!world->must_end_well)
-        co_spawn("neighbour", neighbour, NULL);
     for (uint64_t i = 0; i < rounds; i++) {
         for (uint64_t n = 1 + draw(8); n > 0; n--)
             change_something();
@@ -173,6 +159,7 @@ static void run_life(void)
         disk_faults(disk)->fail = draw(2) ? 0.03 : 0.3;
     if (!world->must_end_well && draw(6) == 0)
         disk_faults(disk)->full_bytes = world->image_len + draw(20000);
+    disk_faults(disk)->full_at_sync = draw(2);
     steps_left = draw(4) == 0 ? draw(30) : draw(400);
     if (world->must_end_well)
         steps_left = UINT64_MAX;

@@ -92,13 +92,31 @@ class Faults(Base):
                          ["4", "-42", "-42", "abc"])
         self.assertEqual(int(world("diskcount", 1)[3]), before + 4)
 
-    def test_a_sync_of_the_folder_fails_when_it_is_shared(self):
+    def test_a_failed_sync_of_the_directory_stops_the_node(self):
+        for fault in "fail_at=2", "error_at=5,1", "fail_shared=1":
+            world = self.world()
+            world("disk", 1, fault)
+            for names in "a", "bc":
+                self.assertEqual(world.of("X"), [])
+                for name in names:
+                    world.ask(1, "D.APPEND", name, "x")
+                reply = world.ask(1, "D.SYNCDIR")
+            self.assertEqual(reply, "closed")
+            self.assertIn("fatal", world.ended())
+            self.assertEqual(world("files", 1), ["a", "0"])
+
+    def test_a_full_disk_can_fail_the_sync_instead_of_the_write(self):
         world = self.world()
-        world("disk", 1, "fail_shared=1")
-        for names, outcome in ("a", "0"), ("bc", "-42"), ("de", "0"):
-            for name in names:
-                world.ask(1, "D.APPEND", name, "x")
-            self.assertEqual(world.ask(1, "D.SYNCDIR"), outcome)
+        self.synced(world)
+        world("disk", 1, "room=2", "full_at_sync=1")
+        for data, outcome, left in (("def", "-41", "abc"), ("de", "0", "abcde"),
+                                    ("f", "-41", "abcde")):
+            self.assertGreater(int(world.ask(1, "D.APPEND", "f", data)), 0)
+            self.assertEqual(world.ask(1, "D.SYNC", "f"), outcome)
+            self.assertEqual(world.ask(1, "D.READ", "f"), left)
+        world("disk", 1, "full=1")  # Overwriting needs no space.
+        world.ask(1, "D.WRITE", "f", 0, "X")
+        self.assertEqual(world.ask(1, "D.SYNC", "f"), "0")
 
     def test_room_is_for_so_many_more(self):
         world = self.world()

@@ -6,11 +6,11 @@
  * covers the changes made before it was issued; when it ends well they go into
  * durable, when it fails they are gone, from live too. Names are treated in the
  * same way: creations, renames and removals are steps, made durable by a sync
- * of the folder.
+ * of the folder. If that sync fails, the caller must stop the node.
  *
  *     live    = durable + changes          folder: live = durable + steps
  *     sync ok:   durable += covered        sync of the folder: the same
- *     sync fail: live    -= covered
+ *     sync fail: live    -= covered        sync of the folder: a crash
  *     crash:     live    = durable [+ some of the changes, some torn]
  *     or:        live, durable and changes stay as they were
  *
@@ -50,6 +50,7 @@ struct disk_faults {
     uint32_t sync_us;    /* least time of a sync; up to twice that */
     uint32_t op_us;      /* time of any other operation */
     uint64_t full_bytes; /* what its files may hold in all */
+    bool full_at_sync;   /* a write beyond that succeeds, and its sync fails */
     uint32_t fail_at;    /* 1: the next sync fails, 2: the one after; 0: none */
     uint32_t error_at;   /* the same for operations of any kind */
     uint32_t errors;     /* how many fail in a row, from that one on */
@@ -102,6 +103,8 @@ struct disk_faults *disk_faults(struct disk *disk);
  *     through=1            what is written is durable at once, and so is what
  *                          was written before: nothing is lost
  *     full=N   room=N      room for N bytes, or for N more than there are now
+ *     full_at_sync=1       a full disk fails the sync of a file that has grown,
+ *                          as a real one does; 0: it fails the write
  *     fail_at=N            the N-th sync from now on fails; 0: none
  *     fail_shared=1        the next sync of the folder fails that covers new
  *                          names of several files; 0: none
@@ -122,6 +125,10 @@ struct disk_work *disk_issue(struct disk *disk, const struct disk_op *op,
 
 /* The operation has ended: its outcome stands now. */
 void disk_finish(struct disk *disk, struct disk_work *work);
+
+/* Whether a finished operation stops the node instead of returning. */
+bool disk_stops_node(const struct disk_work *work);
+
 void disk_work_free(struct disk_work *work);
 
 /* The node has crashed: what was not synced is lost. Operations under way must

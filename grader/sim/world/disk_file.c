@@ -314,20 +314,10 @@ static void drop_first_step(struct disk *disk)
     free(first);
 }
 
-void files_settle(struct disk *disk, uint64_t covers, bool is_kept)
+void files_settle(struct disk *disk, uint64_t covers)
 {
-    while (disk->steps != NULL && disk->steps->number <= covers) {
-        if (is_kept)
-            take_step(&disk->durable, disk->steps);
-        else
-            disk_record_lost(disk, disk->steps->number, 0);
-        drop_first_step(disk);
-    }
-    if (!is_kept) {
-        copy_names(&disk->live, &disk->durable);
-        for (struct step *at = disk->steps; at != NULL; at = at->next)
-            take_step(&disk->live, at);
-    }
+    while (disk->steps != NULL && disk->steps->number <= covers)
+        files_take_first(disk, true);
     files_forget_unused(disk);
 }
 

@@ -106,9 +106,9 @@ void file_write(struct disk *disk, struct file *file, uint64_t offset,
                 const void *data, size_t len);
 void file_cut(struct disk *disk, struct file *file, uint64_t len);
 
-/* Changes (or steps) up to a number become durable, or are gone. */
+/* Changes up to a number become durable, or are gone. Steps become durable. */
 void file_settle(struct file *file, uint64_t covers, bool is_kept);
-void files_settle(struct disk *disk, uint64_t covers, bool is_kept);
+void files_settle(struct disk *disk, uint64_t covers);
 
 /* The oldest change of a file, or step in the folder, leaves: the first part
  * bytes of it are durable, or (not kept) nothing is. A cut is kept whole. */

@@ -120,7 +120,9 @@ void disk_record_issued(struct disk *disk, const struct disk_op *op,
 void disk_record_synced(const struct disk *disk, const struct disk_work *work)
 {
     record(disk, "synced %" PRIu64 " %s", work->token,
-           work->will_fail ? "failed" : "ok");
+           work->outcome == OK          ? "ok"
+           : work->outcome == DISK_FULL ? "full"
+                                        : "failed");
 }
 
 void disk_record_crash(const struct disk *disk, bool is_power_failure)

@@ -6,7 +6,7 @@
  *                        is write, truncate, create, rename or remove.
  *     error KIND NAME WHY   an operation failed; WHY is injected or full
  *     sync ID FILE N NAME   a sync was issued; it covers changes up to N
- *     synced ID ok|failed   it has completed
+ *     synced ID RESULT      it has completed: ok, failed or full
  *     crash power|process   the node has ended; `process` loses nothing
  *     lost N KEPT           the failed sync or crash above has undone change N,
  *                           except for its first KEPT bytes
