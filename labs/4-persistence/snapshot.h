@@ -19,8 +19,8 @@
  * (await_machine_restore), moves the log's base (store_compact) and tells the
  * replication stage (replication_restored). Called once, after await_store_open
  * and raft_init, before any stage starts. OK, or a DISK_ outcome; a snapshot
- * that is damaged, or that the log does not reach, ends the node with a
- * sentence (node_fatal) that names the file and the offset.
+ * that is damaged, or that the log does not reach, ends the node with an
+ * error message (node_fatal).
  */
 int await_snapshot_open(void);
 

@@ -53,12 +53,8 @@ struct damage {
 int await_snapshot_turn(void);
 void snapshot_give_back_turn(void);
 
-/*
- * Makes an empty file with a durable name, for a snapshot to be written to. A file
- * whose removal has failed may be in its place. And a failed sync of the folder
- * loses every name that is not durable: the next write would begin another file,
- * with zeros in front. OK or a DISK_ outcome.
- */
+/* Makes an empty file for a snapshot to be written to. A file whose removal has
+ * failed may be in its place. OK or a DISK_ outcome. */
 int await_snapshot_file_begin(const char *path);
 
 /*
@@ -84,7 +80,7 @@ int await_snapshot_file_restore(struct snapshot_id id);
 /*
  * Puts a file that is whole and synced in the place of SNAPSHOT_FILE, for good:
  * OK means that a crash finds it there. A DISK_ outcome means that the former
- * one is still (or again) in place. Only in one's turn.
+ * one is still in place. Only in one's turn.
  */
 int await_snapshot_file_publish(const char *path, struct snapshot_id id);
 

@@ -19,7 +19,7 @@ from typing import Callable, Dict, List, Sequence, Set, Tuple
 
 from basics.lab_names import split
 
-from ..course import discover, tasks
+from ..course import discover, retired_steps, tasks
 from ..course.discover import Course, test_id
 from ..course.spec import Lab, Test
 from .options import UsageError
@@ -75,6 +75,7 @@ def _check(course: Course, label: str) -> List[Tuple[Course, Test]]:
     """The tests of a task, or of all required tasks that share a number."""
     lab, directory = course.lab, _LABS / course.lab.folder
     every = tasks.of_lab(directory)
+    label = retired_steps.successor(lab.name, label)
     meant = [one for one in every if label in (one.label, str(one.number))]
     meant = [task for task in meant if not task.optional] or meant
     if not meant:
@@ -107,6 +108,14 @@ def _find_anywhere(courses: Sequence[Course], name: str,
     found = _find(courses, name, False)
     return [(course, test) for course, test in found
             if not course.lab.elective or is_started(course.lab)] or found
+
+
+def retired(courses: Sequence[Course], names: Sequence[str]) -> List[str]:
+    """Returns a note for each name of a step that no longer exists."""
+    labs = {one.lab.folder: one.lab.name for one in courses}
+    parsed = [split(name, labs) for name in names]
+    return [note for folder, label in parsed
+            if folder and (note := retired_steps.note(labs[folder], label))]
 
 
 def left_out(courses: Sequence[Course], names: Sequence[str],

@@ -16,7 +16,7 @@ from ..command import clangd, upload, watch
 from ..command.options import UsageError
 from ..common import archive
 from ..common.failure import GraderError
-from ..course import course_file, guidance
+from ..course import course_file, guidance, retired_steps
 from ..course.official import BadOfficial
 from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable, short_path
@@ -170,8 +170,11 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
                          if archive.is_named(name) else
                          f"'{name}' is neither a lab nor a task like rpc/1; "
                          f"the labs are {', '.join(folders)}")
-    progress = Progress(ROOT, submission, course_file.find(ROOT),
-                        lab_names.name_of(folder or ""))
+    lab = lab_names.name_of(folder or "")
+    if retired_steps.is_removed(lab, label.lower()):
+        raise UsageError(retired_steps.note(lab, label.lower()))
+    label = retired_steps.successor(lab, label.lower())
+    progress = Progress(ROOT, submission, course_file.find(ROOT), lab)
     in_lab = [one for one in progress.steps if folder in (None, one.folder)]
     scope = [one for one in in_lab
              if label.lower() in ("", one.task.label, str(one.task.number))]

@@ -20,12 +20,12 @@ from . import _large_checks, _segment_checks, _sender_checks, _taking_checks
 
 LAB = Lab(
     title="Lab 4: Persistence",
-    hours="12-16",
+    hours="14-18",
     parts={"A": "the log: syncing, torn and damaged files, a full disk",
            "B": "snapshots: taking, loading, sending and receiving them"})
 
 # In the order of the parts.
-FILES = (log, damage, batches, power, crash, install,
+FILES = (log, damage, batches, power, install, crash,
          send, lagging, snapshot, growth, faults,
          steps, overlap, files, states, terms, explore,
          _log_checks, _disk_fault_checks, _snapshot_checks, _transfer_checks,

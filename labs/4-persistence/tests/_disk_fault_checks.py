@@ -57,9 +57,11 @@ async def waiters_of_failed_sync(c: Cluster) -> None:
             hint="Test for an earlier failure after every wait.")
 
 
-@_test("A full disk leaves no partial segment", rule=FULL)
+@_test("A full disk leaves no partial segment", rule=FULL,
+       config={**FILES, "min_room_mb": 1})
 async def partial_segment_removed(c: Cluster) -> None:
-    """The free space holds only a part of the segment for a large entry."""
+    """The free space holds only a part of the segment for a large entry.
+    The node may exit instead."""
     two, = await sit(c, 2)
     await _store(two, [b"first"])
     before = await c.disk.files(1)
@@ -67,6 +69,8 @@ async def partial_segment_removed(c: Cluster) -> None:
     await c.disk.set(1, room=_PARTIAL_BYTES, through=1)
     await _acknowledges(c, two, 1, b"x" * 3 * _PARTIAL_BYTES)
     await c.sleep(500)
+    if not c.alive(1):
+        return
     for name, data in (await c.disk.image(1)).items():
         c.check(name in before or any(data) or len(data) < _PARTIAL_BYTES // 4,
                 expected="a segment that could not be made is removed",
@@ -122,29 +126,6 @@ async def votes_with_space(c: Cluster) -> None:
                          "wait for one successful sync",
                 hint="Return DISK_FULL only to the callers of the batch that "
                      "failed.")
-
-
-@_test("A disk with too little space is treated like a full one", rule=FULL,
-       config={**FILES, "min_room_mb": 1}, needs="continues_with_space")
-async def large_batch_waits_for_space(c: Cluster) -> None:
-    """A large entry finds no free space. If the node continues after that,
-    the next one finds space for a usual segment, but not for itself."""
-    two, = await sit(c, 2)
-    book = commands("entry ", 3, 30_000)
-    await _store(two, book[:1])
-    for last, room in (1, 0), (2, 2 * FILES["segment_bytes"]):
-        c.may_give_up(1)
-        await c.disk.set(1, room=room)
-        await two.send_append(1, last, 1, [(1, book[last])])
-        await c.sleep(200)
-        await c.disk.set(1, full=ROOM)
-        if not room and not c.alive(1):
-            return
-        with c.hint("Make a segment that is large enough for its first "
-                    "batch, so that the batch's write needs no more space."):
-            c.check(c.alive(1), node=1, observed="it exited",
-                    expected="node 1 waits for space, as on a full disk")
-            await _store(two, book[:last + 1], last)
 
 
 @_test("A log that reaches its limit of files loses nothing",

@@ -300,7 +300,7 @@ async def recovered_log_is_synced(c: Cluster) -> None:
        config=_LONG_FILE, rule=DAMAGE)
 async def damage_in_one_file(c: Cluster) -> None:
     """One or several batches are damaged, but never the last one."""
-    await _damage_long_file(c)
+    await _damage_long_file(c, checks_message=True)
 
 
 @_test("Damage at the end of a file is reported in that file", rule=DAMAGE)

@@ -64,7 +64,7 @@ async def chunks_follow_at_once(c: Cluster) -> None:
 
 
 @_test("A leader that is deposed while it reads a chunk does not send it",
-       config=CHUNKS, rule=_TASK + "14b")
+       config=CHUNKS, rule=_TASK + "14c")
 async def no_chunk_after_deposal(c: Cluster) -> None:
     """A new leader's heartbeat arrives while a slow disk reads a chunk."""
     two, three = await sit(c, 2, 3)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import itertools
 from typing import Any, List
 
 from conclave import SNAPSHOT, Cluster
@@ -14,7 +13,6 @@ from ._snapshot_checks import (_apply, _fault_of, _follower_test, _holding,
                                _restores)
 from .faults import FILES
 from .seat import sit, sit_again, sit_or_refused
-from .snapshot import snapshot_taken
 from .words import (TAKEN, beginning, commands, has_book, latest_life,
                     snapshot_soon, take_snapshot)
 
@@ -219,31 +217,3 @@ async def pause_after_success(c: Cluster) -> None:
                      "the log long",
             observed=f"{count} snapshots in one heartbeat interval",
             hint="Sleep also after a success, if the log is still long.")
-
-
-@_follower_test("A failed sync at startup does not lose the snapshot",
-                rule=_TASK + "9c")
-async def startup_sync_fails(c: Cluster) -> None:
-    """The process dies at each sync of a snapshot in turn. One of the next
-    process's first syncs fails, and then the power fails."""
-    two, = await sit(c, 2)
-    book: List[bytes] = []
-    for crash, failure in itertools.product(range(1, 4), range(1, 5)):
-        book += commands(f"{crash}.{failure}.", 1)
-        await _apply(c, two, book, len(book) - 1)
-        await c.sleep(100)  # The log may still be preparing a segment.
-        await c.disk.set(1, stay=1)
-        await c.crash_at(1, "sync", crash)
-        if not await snapshot_taken(c):
-            await c.disk.set(1, stay=0, fail_at=failure)
-            for two in await sit_or_refused(c, 2):
-                c.may_give_up(1)
-                await two.send_append(2)  # syncs a pending compaction
-                await c.sleep(50)
-        await c.crash_at(1, "sync", 0)
-        await c.disk.set(1, stay=0, fail_at=0)
-        with c.hint("If the directory's sync fails, return that error before "
-                    "you compact the log."):
-            two, = await sit_again(c, 2)
-            await two.append(2, len(book), 2, commit=len(book))
-            await has_book(c, 1, book, "all acknowledged commands")

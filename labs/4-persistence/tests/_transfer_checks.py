@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import itertools
 
 from conclave import Cluster, Method, test
 from conclave.language import terms
@@ -15,7 +14,7 @@ from .leader import Leader, Transfer
 from .overlap import Event, entries_beyond, overlap, repeat_chunk
 from .seat import Seat, sit, sit_again
 from .send import CHUNKS, LATE, check_piece, lead_with_snapshot, next_chunk
-from .steps import ANY_STEP, STEP_MS, STEPS, _beside_removals, begin
+from .steps import STEP_MS, STEPS, begin
 from .terms import REQUESTS
 from .words import (CALM, DURABLE, HELD, INSTALL, PATIENT, SLOW_US, SOON_S,
                     commands, fields, has_book, state_of, stopped,
@@ -308,16 +307,3 @@ async def snapshot_is_postponed(c: Cluster) -> None:
         await turn.check_cut()
     finally:
         await stopped(tasks)
-
-
-@_test("A name is verified after another coroutine's sync has failed",
-       config={**CALM, "segment_bytes": 4096}, rule=ANY_STEP)
-async def names_are_verified(c: Cluster) -> None:
-    """While old segments are being removed, the follower takes a snapshot or
-    starts a segment. Each sync fails in turn, and then the power fails."""
-    lead = await begin(c)
-    for files, sync, is_snapshot in (
-            *itertools.product([12], range(1, 13), [True]),
-            *itertools.product(range(1, 5), range(1, 6), [False])):
-        await _beside_removals(lead, files, sync, 500 if is_snapshot else 4000,
-                               is_snapshot)

@@ -148,7 +148,7 @@ async def _lose_every_batch(history: History) -> None:
                 await history.check(seats, "if node 1 starts with this damage")
 
 
-async def _damage_long_file(c: Cluster) -> None:
+async def _damage_long_file(c: Cluster, checks_message: bool = False) -> None:
     """Damages batches of very different sizes, one or several at a time."""
     sizes = [*c.rng.sample((0, 600, 5000, 70_000), 4), 0, 0]
     book = [(b"entry %d" % index).ljust(size, b".")
@@ -172,14 +172,15 @@ async def _damage_long_file(c: Cluster) -> None:
             await _replace_disk(c, what, damaged)
             seats = await sit_or_refused(c, 2)
             if not seats:
-                check_refusal(c, regions, number)
+                if checks_message:
+                    check_refusal(c, regions, number)
                 continue
             with c.hint("Search the whole rest of the file for any later "
                         "batch. Zeros do not prove that the log ends there."):
                 await check_kept(c, seats[0], book)
 
 
-@test("Damage to any batch but the last is detected", part="A", points=1,
+@test("Damage to any batch but the last is detected", part="A", points=2,
       nodes=3, peers=[2, 3], worlds=("sim",), rule=DAMAGE,
       config={**CALM, "segment_bytes": SEGMENT_BYTES},
       clusters=[{"config": _LONG_FILE}, {}],

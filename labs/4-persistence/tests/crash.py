@@ -1,4 +1,4 @@
-"""Lab 4, part A: a crash at every point of one story (grader/sim/explore/crashes.h)."""
+"""Lab 4, part B: a crash at every point of one story (grader/sim/explore/crashes.h)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from .words import KEPT
 
 
 @exploration("A crash after any write or sync loses no committed "
-             "entry", part="A",
+             "entry", part="B",
              points=3, seeds=9000, plan="crashes", needs="serves",
              rule=KEPT)
 def every_crash():

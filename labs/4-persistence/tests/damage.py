@@ -98,7 +98,6 @@ async def torn_tail(c):
                "are missing")
         seats = await sit_or_refused(c, 2)
         if not seats:
-            check_refusal(c, regions, len(regions) - 1)
             continue
         two = seats[0]
         await check_kept(c, two, ENTRIES)
@@ -236,7 +235,6 @@ async def flip_in_the_middle(c):
             await c.disk.flip(1, region.name, at, c.rng.randrange(8))
             seats = await sit_or_refused(c, 2)
             if not seats:
-                check_refusal(c, regions, damaged)
                 continue
             with c.hint("A bad record that is followed by a good one, in any "
                         "file, is damage and not a torn tail. Refuse to start."):
@@ -302,19 +300,21 @@ async def flip_at_the_end(c):
 
 
 # In the simulated world only: a machine's disk does not fill up on demand.
-@test("A full disk loses no acknowledged entry", part="A", points=1, nodes=1,
+@test("A full disk loses no acknowledged entry", part="A", points=2, nodes=1,
       config={**TIGHT, "min_room_mb": 1}, worlds=("sim",), needs="serves",
       rule=FULL, safety=True)
 async def full_disk(c):
     """Clients send commands without waiting for replies, and some commands are
     larger than a log file. The free space on the disk is zero, less than the
     size of one log file, or a little more. The test then repeats these cases,
-    and frees space while the node is waiting for it. After each restart, every
+    and frees space while the node is waiting for it. Each case fails a write
+    in one round, and a sync in the other. After each restart, every
     acknowledged command must be present. A store that has reserved space may
     accept more commands."""
     await leads(c)
     for time, room in enumerate((0, 3000, 6000, 12000) * 2):
-        await c.disk.set(1, room=room, sync_us=2000)
+        await c.disk.set(1, room=room, sync_us=2000,
+                         full_at_sync=(time + time // 4) % 2)
         c.may_give_up(1)
         waiting = []
         for one in range(24):
@@ -334,10 +334,10 @@ async def full_disk(c):
         await c.power_cut(1)
         await asyncio.gather(*waiting)
         await c.disk.set(1, full=1 << 30)
-        with c.hint("If await_disk_write returns DISK_FULL, nothing was "
-                    "written. Either exit with an error message, or stop "
-                    "acknowledging entries and write the pending records in "
-                    "order when there is free space."):
+        with c.hint("A write that returns DISK_FULL has written nothing, and "
+                    "a sync that returns it has lost its writes. Either exit "
+                    "with an error message, or write those records again, in "
+                    "order, when there is free space."):
             await back(c)
         await write(c, [f"after {time}".encode()])
 

@@ -104,17 +104,19 @@ async def _first_vote_fails(c: Any, two: Seat) -> List[Seat]:
       about="term-kept", safety=True)
 async def vote_on_bad_disk(c):
     """A candidate requests a vote from node 1 during a fault, and then asks
-    again. The fault is one of these: a sync fails, the disk is full, or node
-    1's process crashes. If the candidate gets the vote, node 1 must remember
-    that vote after a restart."""
+    again. The fault is one of these: a sync fails, a write or a sync finds the
+    disk full, or node 1's process crashes. If the candidate gets the vote,
+    node 1 must remember that vote after a restart."""
     two, three = await sit(c, 2, 3)
     two, three = await _first_vote_fails(c, two)
     await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
     term = 10
-    for fault in ("a sync fails", "the next one fails", "full", "node 1 dies"):
+    for fault in ("a sync fails", "the next one fails", "full at a write",
+                  "full at a sync", "node 1 dies"):
         term += 1
         c.may_give_up(1)
-        if fault == "full":
+        if fault in ("full at a write", "full at a sync"):
+            await c.disk.set(1, full_at_sync=fault == "full at a sync")
             term = await fill_up(c, two, term)
         elif fault == "node 1 dies":
             two, three = await die_alone(c, two, term)
@@ -158,10 +160,8 @@ async def file_on_bad_disk(c):
                     break
             await c.power_cut(1)
             await c.disk.set(1, fail_at=0)
-            with c.hint("A new file needs two syncs, one for its contents and "
-                        "one for the directory. If either sync fails, the "
-                        "contents or the name may be lost, so create the file "
-                        "again."):
+            with c.hint("If the sync of a new file fails, its contents are "
+                        "lost, so create the file again."):
                 await back(c)
 
 
@@ -290,12 +290,13 @@ async def snapshot_without_room(c):
     await leads(c)
     first = commands("first", SHORT, 300)
     await write(c, first)
-    c.may_give_up(1)    # when a sync fails
-    await no_snapshot(c, fail_at=1, through=1)
-    await c.power_cut(1)
-    await c.disk.set(1, fail_at=0, through=0)
-    await back(c)
-    await no_snapshot(c, room=1000)
+    for fault in {"fail_at": 1, "through": 1}, {"room": 1000}:
+        c.may_give_up(1)
+        await no_snapshot(c, **fault)
+        if "fail_at" in fault or not c.alive(1):
+            await c.power_cut(1)
+            await c.disk.set(1, fail_at=0, through=0, full=ROOM)
+            await back(c)
     await c.disk.set(1, room=3000, op_us=100)
     c.may_give_up(1)    # a log that takes more room than that
     for command in commands("more", SHORT // 2, 300):

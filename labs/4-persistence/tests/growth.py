@@ -9,9 +9,10 @@ from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave.language._load import check_ends_under_load
 
 from .words import (ALONE, COMPACT, SOON_S, back, beginning, commands, leads,
-                    take_snapshot, write)
+                    state_of, take_snapshot, write)
 
 FILLED = 24000   # bytes of commands in one life: several files
+_LIMITED = {**ALONE, "snapshot_log_bytes": 16384}
 
 
 def _covered(c: Cluster) -> int:
@@ -61,18 +62,34 @@ async def _limit_counts_bytes(c: Cluster) -> None:
                            "commands.")
 
 
-@test("A larger state is snapshotted less often", part="B", points=1,
-      nodes=1, config={**ALONE, "snapshot_log_bytes": 16384}, worlds=("sim",),
-      rule=COMPACT, needs="serves")
-async def seldom_if_large(c):
-    """The state is at least 256 KB, and another 640 KB are committed. The test
-    counts the snapshots taken during that time: there must be at least 3 and
-    at most 20. Before that, the log exceeds its limit once with many tiny
-    commands, once with a single large one, and once while commands keep
-    arriving. Finally, two snapshots are about an hour apart."""
+@test("A log that exceeds its limit is compacted", part="B", points=1,
+      nodes=1, config=_LIMITED, worlds=("sim",), rule=COMPACT, needs="serves")
+async def log_limit_is_kept(c: Cluster) -> None:
+    """The log exceeds its limit and the size of the last snapshot: once with
+    many tiny commands, once with a single large one, and once while commands
+    keep arriving. Finally, two snapshots are about an hour apart."""
     await leads(c)
     await _limit_counts_bytes(c)
     await _limit_holds_under_load(c)
+    for duration_ms in long_durations_ms(c):
+        await c.sleep(1000)
+        await suspend(c, 1, duration_ms)
+        first = c.log.reached(1)
+        state_bytes = len(state_of(c.log.commands()))
+        await write(c, commands(f"after {first}.", 4, size=state_bytes // 3))
+        await c.until(lambda: _covered(c) > first, limit_s=SOON_S,
+                      what="a snapshot is taken of a log that exceeds its "
+                           "limit", hint=WIDTH_HINT)
+
+
+@test("A larger state is snapshotted less often", part="B", points=0,
+      graded=False, nodes=1, config=_LIMITED, worlds=("sim",), needs="serves",
+      rule="labs/4-persistence/README.md, Task 12b")
+async def seldom_if_large(c):
+    """The state is at least 256 KB, and another 640 KB are committed. The test
+    counts the snapshots taken during that time: there must be at least 3 and
+    at most 20."""
+    await leads(c)
     await write(c, commands("first ", 40, size=8000))
     before = sum(act.kind == SNAPSHOT for act in c.log.acts(1))
     for command in commands("second ", 80, size=8000):
@@ -89,14 +106,6 @@ async def seldom_if_large(c):
                                  "the log reaches a quarter of the last "
                                  "snapshot's size (at most 600 KB)",
             observed=f"{count} snapshots")
-    for duration_ms in long_durations_ms(c):
-        await c.sleep(1000)
-        await suspend(c, 1, duration_ms)
-        first = c.log.reached(1)
-        await write(c, commands(f"after {first}.", 4, size=64_000))
-        await c.until(lambda: _covered(c) > first, limit_s=SOON_S,
-                      what="a snapshot is taken of a log that exceeds its "
-                           "limit", hint=WIDTH_HINT)
     return f"{count} snapshots"
 
 

@@ -215,8 +215,8 @@ async def take_turns(c: Cluster, two: Seat, three: Lagger,
 
 # In the simulated world only: each chunk has to be answered in time.
 @test("The next snapshot waits for the slower of two transfers, up to a limit",
-      part="B", points=1, nodes=5, peers=[2, 3, 4, 5], worlds=("sim",),
-      config=SEDATE, needs="send_in_chunks",
+      part="B", points=0, graded=False, nodes=5, peers=[2, 3, 4, 5],
+      worlds=("sim",), config=SEDATE, needs="send_in_chunks",
       rule="docs/protocol.md, InstallSnapshot: the leader takes no newer "
            "snapshot while a transfer is making progress")
 async def two_transfers(c: Cluster) -> None:

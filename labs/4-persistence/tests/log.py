@@ -26,7 +26,7 @@ async def serves(c):
     await write(c, commands("a", 3))
 
 
-@test("Entries survive a crash", part="A", points=1, nodes=1, config=ALONE,
+@test("Entries survive a crash", part="A", points=2, nodes=1, config=ALONE,
       rule=DURABLE,
       about="power-cut", safety=True)
 async def entries_survive(c):

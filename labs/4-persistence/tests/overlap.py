@@ -13,9 +13,8 @@ from .leader import ENTRY_TERM, Leader, Transfer
 from .steps import LAST_MS, STEP_MS, STEPS, begin, next_state
 from .words import CALM, INSTALL, PATIENT, stopped
 
-AT_ONCE = ("labs/4-persistence/README.md, Concurrency: a follower may be "
-           "taking its own snapshot, receiving another, and handling two "
-           "copies of the same chunk at the same time")
+AT_ONCE = ("labs/4-persistence/README.md, Task 13: other requests run during "
+           "any wait of an installation")
 
 
 # What may come while a snapshot is installed

@@ -180,7 +180,7 @@ async def _reply_to_next_leadership(c: Cluster, two: Seat, three: Seat,
                     expected=f"the transfer of term {term} ends with that "
                              "leadership",
                     observed=f"node 1 continued it in frame {sent.n}",
-                    rule="labs/4-persistence/README.md, Task 14b",
+                    rule="labs/4-persistence/README.md, Task 14c",
                     hint="A node can lead again before a call returns. "
                          "After each call, check the term as well as the "
                          "role.")
@@ -320,7 +320,7 @@ async def check_pause(c: Cluster, three: Seat, answer: str) -> None:
 
 
 @test("A leader slows down when a follower accepts no chunks",
-      part="B", points=1,
+      part="B", points=0, graded=False,
       peers=[2, 3], rule=INSTALL, config=CHUNKS)
 async def patient_sender(c):
     """A follower keeps asking for the same chunk, asks for earlier bytes, or

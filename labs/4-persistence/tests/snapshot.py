@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from typing import Any, Dict, List, Set
 
 from conclave import (RESTORE, SNAPSHOT, Failure, Method, Region, changed,
@@ -240,14 +239,7 @@ async def damaged_snapshot(c):
         await c.disk.restore(1, image)
         await c.disk.flip(1, region.name, region.start + at,
                           c.rng.randrange(8))
-        sentence = await try_start(c, 1)
-        if sentence:
-            rest = sentence.replace(region.name, "")
-            with c.aside():
-                c.check(region.name in sentence and re.search(r"\d", rest),
-                        expected="an error message that names the file "
-                                 f"{region.name} and an offset",
-                        observed=f"'{sentence}'")
+        if await try_start(c, 1):
             continue
         with c.hint("A checksum must cover the whole file. The entries that "
                     "the snapshot covers are no longer in the log, so the node "
@@ -354,7 +346,7 @@ async def caught_up(c: Any, node: int, name: str) -> None:
 
 
 @test("A follower that needs compacted entries receives a snapshot", part="B",
-      points=1, nodes=3, config=SMALL, rule=COMPACT,
+      points=2, nodes=3, config=SMALL, rule=COMPACT,
       needs="serves")
 async def lagging_follower(c):
     """A follower misses commands that the other nodes then compact. The
@@ -438,10 +430,10 @@ async def snapshot_in_transfer(c):
     await caught_up(c, lagging, "healed")
 
 
-@test("A follower catches up while commands keep arriving", part="B", points=1,
-      nodes=3, config={**BRISK, "snapshot_log_bytes": 40000,
-                       "snapshot_chunk_bytes": 1000, "append_window": 4,
-                       "append_max_bytes": 8000}, worlds=("sim",),
+@test("A follower catches up while commands keep arriving", part="B", points=0,
+      graded=False, nodes=3, worlds=("sim",),
+      config={**BRISK, "snapshot_log_bytes": 40000, "append_window": 4,
+              "snapshot_chunk_bytes": 1000, "append_max_bytes": 8000},
       rule=COMPACT, needs="serves")
 async def catches_up_under_load(c):
     """A follower has missed 60 KB of commands. During the transfer, the log

@@ -2,41 +2,17 @@
 
 from __future__ import annotations
 
-import itertools
 import struct
 
 from conclave import Cluster, test
 
-from .leader import Leader, filled_state, pieces_state
+from .leader import Leader, pieces_state
 from .seat import sit_or_refused
-from .steps import (ANY_STEP, BESIDE_MS, STEP_MS, Fault, _beside_removals,
-                    _transfer_beside_removals, begin, beside_the_log, count_of,
-                    failed_start, until_it_stalls, with_fault)
+from .steps import (Fault, begin, count_of, failed_start, until_it_stalls,
+                    with_fault)
 from .words import CALM
 
 CHUNKS = 3
-
-
-# In the simulator only: a machine's disk does not fail on demand.
-@test("An undone rename is noticed between snapshots of the same size",
-      part="B", points=1, peers=[2, 3], config=CALM, worlds=("sim",),
-      rule=ANY_STEP, needs="install_in_chunks", about="durable", safety=True)
-async def equal_snapshots(c: Cluster) -> None:
-    """All snapshots have the same size and term, and differ only in their
-    index. While one is installed, the log's sync of the directory fails at
-    each step in turn. Then the power fails. In further rounds, a snapshot is
-    taken or received while old segments are being removed."""
-    lead = await begin(c, filled_state(1, 2000))
-    for sync_us in 0, 1000 * STEP_MS:
-        for after_ms in BESIDE_MS:
-            with c.hint("After you sync the directory, read the snapshot's "
-                        "header back and compare its index."):
-                await beside_the_log(lead, after_ms, sync_us, True)
-    for sync_us, sync in itertools.product((500, 1500), range(6, 12)):
-        await _beside_removals(lead, 12, sync, sync_us, True)
-        await lead.finish(lead.transfer(lead.top + 1, lead.same_state, 1))
-    for sync_us, sync in itertools.product((1500, 2500, 4000), (1, 2)):
-        await _transfer_beside_removals(lead, sync, sync_us)
 
 
 async def failed_restore(lead: Leader, fault: Fault) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any, Awaitable, Dict, Optional
 
 from conclave import Cluster, test
@@ -13,7 +12,6 @@ from .words import CALM, DISK, TAKEN, nothing_left, states_kept
 
 STEPS = 60        # of a snapshot: later ones are not tried
 STEP_MS = 2       # what an operation of a slow disk takes; a sync up to twice
-BESIDE_MS = range(-15, 6, STEP_MS)  # from an entry to a snapshot; mid-step
 LAST_MS = 35_000  # of virtual time: a node with many steps is not tried longer
 FILE = CALM["segment_bytes"]
 LARGE = 1150_000  # bytes of a state that is not synced at once
@@ -24,8 +22,6 @@ ANY_STEP = ("labs/4-persistence/README.md, Task 11: if any step fails, the "
 
 EVERY_SYNC = ("Check the outcome of every sync. A successful last sync of a "
               "file does not make up for an earlier sync that failed.")
-_SHARED_DIRECTORY = ("Another sync of the directory can undo your new name, "
-                     "although your own sync returns OK.")
 
 Fault = Dict[str, Any]
 
@@ -55,8 +51,7 @@ async def with_fault(lead: Leader, fault: Fault, work: Awaitable[Any]) -> Any:
         lead.c.may_give_up(1)
     await lead.c.disk.set(1, **fault)
     result = await work
-    await lead.c.disk.set(1, error_at=(0, 0), fail_at=0, fail_shared=0,
-                          full=ROOM)
+    await lead.c.disk.set(1, error_at=(0, 0), fail_at=0, full=ROOM)
     return result
 
 
@@ -206,87 +201,6 @@ async def _failed_starts_with_files(lead: Leader) -> None:
     await lead.restart()
 
 
-async def _failed_chunk_and_take(lead: Leader, n: int) -> None:
-    """The n-th operation for a first chunk fails, and then the first sync of
-    the node's own snapshot, which undoes every name that is not durable."""
-    await lead.go_on()
-    it = lead.transfer(lead.top + 2, next_state(lead), 2)
-    await with_fault(lead, {"error_at": (n, 1)}, lead.chunk(it))
-    await with_fault(lead, {"fail_at": 1}, lead.snapshot())
-    await lead.finish(it)
-    await lead.restart()
-
-
-def _next_entry_fills_file(lead: Leader) -> None:
-    """A segment holds only one entry of this size."""
-    lead.sizes[lead.top + 1] = lead.c.config["segment_bytes"] // 2 + 52
-
-
-async def _start_removals(lead: Leader, files: int, sync_us: int) -> None:
-    """A snapshot on a slow disk makes this many segments obsolete."""
-    for _ in range(files):
-        _next_entry_fills_file(lead)
-        await lead.go_on()
-    await lead.c.disk.set(1, op_us=1000 * STEP_MS, sync_us=sync_us)
-    await lead.snapshot()
-
-
-async def _beside_removals(lead: Leader, files: int, sync: int, sync_us: int,
-                           is_snapshot: bool) -> None:
-    """While old segments are being removed, the node takes a snapshot or
-    starts a segment. One sync fails, and then the power."""
-    await _start_removals(lead, files, sync_us)
-    if is_snapshot:
-        lead.has_no_ops = True  # both snapshots have the same size
-        await lead.go_on()
-        lead.has_no_ops = False
-    _next_entry_fills_file(lead)
-    await with_fault(lead, {"fail_at": sync},
-                     lead.snapshot() if is_snapshot else lead.go_on())
-    if is_snapshot:
-        await lead.snapshot()
-    with lead.c.hint(_SHARED_DIRECTORY):
-        await lead.restart()
-
-
-async def _transfer_beside_removals(lead: Leader, sync: int,
-                                    sync_us: int) -> None:
-    """The same, while a transfer replaces one with a longer file."""
-    await _start_removals(lead, 7, sync_us)
-    await lead.chunk(lead.transfer(lead.top + 1, filled_state(1, 6000), 2))
-    it = lead.transfer(lead.top + 1, next_state(lead), 1)
-    await with_fault(lead, {"fail_at": sync}, lead.chunk(it))
-    await lead.finish(it)
-    with lead.c.hint(_SHARED_DIRECTORY):
-        await lead.restart()
-
-
-async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
-                         is_sent: bool) -> None:
-    """A snapshot is taken or installed on a slow disk, some time after an
-    entry has made the log begin a file. A sync of the folder fails that covers
-    names of both. Then one more entry needs a file, and the power fails."""
-    c = lead.c
-    await lead.go_on()
-    await c.sleep(20)
-
-    async def entry(wait_ms: int) -> None:
-        await c.sleep(wait_ms)
-        lead.sizes.setdefault(lead.stored + 1, FILE * 3 // 4)
-        await lead.append(lead.stored + 1, 0)
-
-    async def snapshot() -> None:
-        await c.sleep(max(0, after_ms))
-        await (lead.chunk(it) if it else lead.snapshot())
-
-    it = lead.transfer(lead.top + 2, next_state(lead), 1) if is_sent else None
-    fault = {"fail_shared": 1, "op_us": 1000 * STEP_MS, "sync_us": sync_us}
-    await with_fault(lead, fault,
-                     asyncio.gather(snapshot(), entry(max(0, -after_ms))))
-    await entry(0)
-    await lead.restart()
-
-
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A failure at any step of a snapshot damages nothing else", part="B",
       points=1, peers=[2, 3], config={**CALM, "snapshot_log_bytes": 1 << 20},
@@ -294,12 +208,11 @@ async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
 async def any_step_fails(c):
     """A follower takes or receives a snapshot, and the n-th disk operation
     fails, for every n. In other rounds, two operations fail in a row, or the
-    disk is full. After the fault, the node is restarted, or it is asked for a
-    snapshot again, or the transfer continues. The node may reply with errors
-    or exit, but its replies must be true and it must be able to restart. The
-    same requirements apply when a disk operation fails at startup. They also
-    apply when one sync of the directory covers both a log file and a snapshot
-    file, and that sync fails."""
+    disk is full at a write or at a sync. After the fault, the node is
+    restarted, or it is asked for a snapshot again, or the transfer continues.
+    The node may reply with errors or exit, but its replies must be true and it
+    must be able to restart. The same requirements apply when a disk operation
+    fails at startup."""
     lead = await begin(c)
     await lead.go_on()
     takes = await count_of(lead, "operations", lead.snapshot())
@@ -318,19 +231,17 @@ async def any_step_fails(c):
               for n in range(1, installs + 1)
               for row, then in ((1, "restart"), (1, "go on"), (2, "go on"))
               if row == 1 or c.rng.random() < 0.25]
-    cases += [(failed_take, {"room": 0}, "go on"),
-              (failed_install, {"room": 0}, "go on")]
+    cases += [(case, {"room": 0, "full_at_sync": at_sync}, then)
+              for case in (failed_take, failed_install)
+              for at_sync in (0, 1) for then in ("restart", "go on")]
     cases += [(failed_start, {"fail_at": n}, dies_at)
               for n in (1, 2) for dies_at in range(1, 5)]
     cases += [(two_halves, n) for n in (2, 3)]
-    cases += [(beside_the_log, after_ms, 0, False) for after_ms in BESIDE_MS]
     tried = 0
     for case, *details in cases:
         if c.now_ms() < LAST_MS:
             await case(lead, *details)
             tried += 1
-    for n in range(1, 5):
-        await _failed_chunk_and_take(lead, n)
     await _failed_starts_with_files(lead)
     return f"{tried} faults"
 
@@ -340,19 +251,11 @@ async def any_step_fails(c):
       peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
       worlds=("sim",), rule=DISK, needs="install_in_chunks", safety=True)
 async def large_on_bad_disk(c):
-    """First, one sync of the directory covers both a log file and a snapshot
-    file, and that sync fails. At that time, the log has no old files to reuse.
-    Next, the node takes a snapshot of more than a megabyte, and later installs
+    """The node takes a snapshot of more than a megabyte, and later installs
     one. In each round, a different sync fails. The test skips the last two
     syncs, because small snapshots have those too. After the failed sync, any
     transfer continues, and then the power fails."""
     lead = await begin(c)
-    for after_ms in BESIDE_MS:
-        with c.hint("If the log's sync of the directory fails, it can undo "
-                    "your new file or your rename, although your own sync "
-                    "then returns OK."):
-            await beside_the_log(lead, after_ms, 1000 * STEP_MS,
-                                 c.rng.random() < 0.5)
     lead.has_no_ops = True
     state = filled_state(1, LARGE)
     installs = await count_of(lead, "syncs", lead.finish(

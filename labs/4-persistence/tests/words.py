@@ -36,7 +36,7 @@ KEPT = ("Leader Completeness (Raft paper, Figure 3): committed entries "
 TAIL = ("labs/4-persistence/README.md, Part A: recovery drops a torn tail and "
         "keeps everything before it")
 DAMAGE = ("labs/4-persistence/README.md, Part A: if durable data is damaged, "
-          "the node exits and reports the file and the offset")
+          "the node refuses to start")
 FULL = ("labs/4-persistence/README.md, Part A: a full disk loses nothing that "
         "was acknowledged")
 DISK = "handout/runtime/disk.h: a failed sync loses the data that it covered"
