@@ -64,10 +64,21 @@ class OwnTests(Results):
             "violated": {"vote-once": ["rpc/own_violation"]}})
         self.assertEqual(self.grade("own_plain", "own_marked")["score"], 20)
         self.assertEqual(self.grade("--kit", "1.8")["score"], 20)
+        self.assertEqual(self.grade("--no-safety-deduction")["score"], 20)
         self.plan("safety_percent = 50", drop="own_marked")
         self.assertEqual(self.grade()["score"], 10)
         self.plan(drop="own_marked own_violation")
         self.assertEqual(self.grade()["score"], 20)
+
+    def test_safety_tests_keep_all_seeds_and_gradescope_gets_the_score(self):
+        self.plan()
+        self.write("tests/1-rpc/tests.py", TESTS.replace(
+            "nodes=1)", "nodes=1, seeds=3, safety=True)", 1))
+        path = self.folder / "results.json"
+        for args, seeds in ([], 1), (["--all-safety-seeds"], 3):
+            lab = self.grade("--seeds", "1", "--gradescope", path, *args)
+            self.assertEqual(lab["tests"][0]["seeds"], seeds)
+            self.assertEqual(json.loads(path.read_text())["score"], 17)
 
     def test_an_older_kits_results_keep_their_rule_in_every_regrade(self):
         self.plan()
