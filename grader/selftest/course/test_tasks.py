@@ -183,6 +183,16 @@ class Names(unittest.TestCase):
             self.assertEqual(names.replayed(COURSES, [], f"{name}:3")[0].tests,
                              (test,))
 
+    def test_every_label_of_kit_1_10_still_answers(self):
+        for old, new, text in (("5a", "5b", "now part of persistence/5b"),
+                               ("10b", "9c", "now part of persistence/9c"),
+                               ("13b", "13c", "now part of persistence/13c"),
+                               ("14b", "14c", "now part of persistence/14c"),
+                               ("11b", "13f", "persistence/11b is gone")):
+            self.assertEqual(chosen(f"4/{old}"), chosen(f"4/{new}"))
+            note, = names.retired(COURSES, [f"4/{old}", f"4/{new}", "3/5a"])
+            self.assertIn(text, note)
+
     def test_a_task_without_a_check_is_an_error(self):
         for name, text in (("election/9", "no task 9; its tasks are 1"),
                            ("rpc/0z", "its tasks are 0a, 0b"),
