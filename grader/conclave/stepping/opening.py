@@ -70,6 +70,11 @@ def choose(run: Dict[str, Any], lines: Sequence[Line],
     return list(places.values())
 
 
+def _is_change(value: Sequence[Any]) -> bool:
+    """A write that changes a variable also records the old value."""
+    return bool(value[0] == WRITE and len(value) > 3)
+
+
 class _Graph:
     """The recorded turns, and what each depends on."""
 
@@ -141,15 +146,17 @@ class _Graph:
     def decides(self, turn: Turn) -> bool:
         is_resumed = self._call(turn[0], self.visits[turn][0])[3]
         return not is_resumed or any(
-            value[0] == WRITE and len(value) > 3
-            for _, value in self._values(turn))
+            _is_change(value) for _, value in self._values(turn))
 
     def opening(self, reason: str, turn: Turn) -> Opening:
-        """At the turn's last change of state, or else its last computation."""
-        ranks = {WRITE: 2, LOCAL_WRITE: 1, RESULT: 1}
-        return Opening(reason, turn[0], max((
-            (ranks.get(value[0], 0), at) for at, value in self._values(turn)),
-            default=(0, self.visits[turn][-1]))[1])
+        """At the turn's first change of state, which is closest to its
+        decision, or else at its last computation."""
+        values = list(self._values(turn))
+        writes = [at for at, value in values if _is_change(value)]
+        computed = [at for at, value in values
+                    if value[0] in (WRITE, LOCAL_WRITE, RESULT)]
+        others = computed or [at for at, _ in values] or self.visits[turn]
+        return Opening(reason, turn[0], writes[0] if writes else others[-1])
 
     def find(self, line: Line, turns: Sequence[Turn]) -> Optional[Opening]:
         """In the first of these turns that ran the line."""

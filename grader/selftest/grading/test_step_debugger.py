@@ -74,6 +74,9 @@ class Recording(unittest.TestCase):
         cause, event = opening.choose({**RUN, "open": reply["n"]}, [])
         self.assertEqual((cause[:2], event[:2]), (
             ("cause", reply["turns"][0][2]), ("event", reply["n"])))
+        step = next(one for one in RUN["steps"] if one["n"] == cause.step)
+        call = step["calls"][step["visits"][cause.position][0]]
+        self.assertEqual(RUN["functions"][call[0]][0], "set_vote")
 
     def test_a_suspect_that_runs_only_after_the_event_is_an_opening(self):
         first = RUN["steps"][0]["n"]
@@ -330,6 +333,7 @@ class Openings(InBrowser):
         self.assertGreater(self.browser.run(
             "new Set([...document.querySelectorAll('#cluster .entry')]"
             ".map((box) => box.style.getPropertyValue('--c'))).size"), 2)
+        self.press("3")
         self.browser.click("#leads .link")
         self.assertEqual(
             self.browser.run("[cursor.step.time, cursor.step.node]"),
@@ -443,4 +447,9 @@ class Page(InBrowser):
             "[document.documentElement.scrollWidth, "
             "document.documentElement.scrollHeight]"),
             [1280, 720])
-        self.assertGreater(self.browser.run("source.clientHeight"), 300)
+        self.assertGreater(self.browser.run("source.clientHeight"), 450)
+        self.press("1")
+        self.assertEqual(self.browser.run(
+            "['.line code', '.value', '#variables td'].map((part) => "
+            "getComputedStyle(document.querySelector(part)).fontSize)"),
+            ["14px"] * 3)

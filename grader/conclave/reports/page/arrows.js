@@ -75,6 +75,7 @@ function paintArrows(ctx) {
   const arm = isMany ? 2 : 3.5; /* of a cross */
   const drawn = new Set();      /* what would be painted over itself */
   const labels = [];
+  let wrongLine = null;
   for (const frame of inSight) {
     const isReply = frame.type !== "REQUEST";
     const isOn = frame === selected || frame === wrongFrame
@@ -109,7 +110,8 @@ function paintArrows(ctx) {
         rings.moveTo(x2 + 3, y2);
         rings.arc(x2, y2, 3, 0, 7);
       }
-      if (!isDashed) labels.push([x1, y1, x2, y2, frame]);
+      if (frame === wrongFrame) wrongLine ??= [x1, y1, x2, y2];
+      else if (!isDashed) labels.push([x1, y1, x2, y2, frame]);
     }
   }
   for (const [key, look] of looks) if (key.endsWith("/0")) look.paintOn(ctx);
@@ -121,13 +123,28 @@ function paintArrows(ctx) {
   ctx.lineWidth = 1.2;
   ctx.stroke(rings);
   ctx.lineWidth = 1;
-  if (inSight.length <= FEW) paintLabels(ctx, labels);
+  const taken = barTexts.slice();
+  if (wrongLine) taken.push(paintWrongLabel(ctx, wrongLine));
+  if (inSight.length <= FEW) paintLabels(ctx, labels, taken);
   return inSight.length;
 }
 
+/* The wrong message always has a label. Returns the place that it takes. */
+function paintWrongLabel(ctx, [x1, y1, x2, y2]) {
+  const text = `wrong: ${wrongFrame.brief}`;
+  ctx.font = "bold 14px system-ui, sans-serif";
+  const width = ctx.measureText(text).width + 8;
+  const x = Math.max(GUTTER, Math.min((x1 + x2) / 2 + 6, view.width - width));
+  const y = y1 + Math.sign(y2 - y1) * Math.min(Math.abs(y2 - y1) / 2, 48);
+  ctx.fillStyle = colour.bad;
+  ctx.fillRect(x, y - 10, width, 20);
+  ctx.fillStyle = colour.panel;
+  ctx.fillText(text, x + 4, y + 0.5);
+  return [x, y, width];
+}
+
 /* Words on arrows, as far as they leave each other room. */
-function paintLabels(ctx, labels) {
-  const taken = barTexts.slice();
+function paintLabels(ctx, labels, taken) {
   const isOnBar = (y) => NODES.some((node, place) =>
     Math.abs(y - barY(place) - BAR_H / 2) < 17);
   ctx.font = SMALL;

@@ -8,7 +8,7 @@ import { LEGEND, stepBy, takeKey } from "./keys.js";
 import { goToOpening } from "./opening.js";
 import { followTurn, whenRan } from "./questions.js";
 import { RUN, functionOf, loadRun } from "./run.js";
-import { showPanel } from "./state.js";
+import { showPanel, togglePanel } from "./state.js";
 import { byId, inputById } from "./text.js";
 
 /* These are the page's globals, for tests and screenshots. */
@@ -60,11 +60,10 @@ function startDebugger() {
   byId("undo").onclick = undo;
   byId("variable-filter").oninput = () => showPanel();
   for (const element of byId("tabs").querySelectorAll("button"))
-    element.onclick = () => showPanel(element.dataset.panel);
+    element.onclick = () => togglePanel(String(element.dataset.panel));
   onMove(redraw);
   goToOpening();
   if (RUN.why === "waits") showPanel("coroutines");
-  else if (RUN.leads.length || DATA.history.length) showPanel("leads");
 }
 
 start({ legend: LEGEND, layOut, start: startDebugger, paint: paintRecordedSteps,

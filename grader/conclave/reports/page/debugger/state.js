@@ -13,7 +13,7 @@ import { byId, inputById, link, placeText } from "./text.js";
 const SHOWN_VARIABLES = 150;
 const ENTRY_WIDTH = 27, WHO_WIDTH = 220; /* pixels */
 const variableFilter = inputById("variable-filter");
-let tab = "variables";
+let tab = ""; /* No panel is open at first, which leaves room for the code. */
 
 /** Terms near 2^32 differ only in their last digits.
  * @param {number | string} number @param {number} most */
@@ -114,6 +114,9 @@ function showCoroutines(nodes) {
     : make("p", "empty", "No coroutine waits in your recorded code."));
 }
 
+/** Opens a panel, or closes it if it is open. @param {string} name */
+export const togglePanel = (name) => showPanel(name === tab ? "" : name);
+
 export function showPanel(name = tab) {
   const nodes = stateAfter(cursor.step);
   tab = name;
@@ -121,6 +124,7 @@ export function showPanel(name = tab) {
     element.setAttribute("aria-selected", String(element.dataset.panel === tab));
     byId(String(element.dataset.panel)).hidden = element.dataset.panel !== tab;
   }
+  byId("panels").hidden = !tab;
   variableFilter.hidden = tab !== "variables";
   if (!byId("cluster").hidden) showCluster(nodes);
   if (tab === "variables") showVariables(nodes);
