@@ -15,9 +15,9 @@ from ._corruption import _overwritten, _replace_disk
 from ._log_checks import (_HEADER, _acknowledges, _check_has, _check_on_disk,
                           _header_fault, _recovers, _store, _test)
 from .faults import sit_after_fault
-from .files import _check_files_are_shared
+from .files import _ROOMY_FILE, _check_files_are_shared
 from .seat import sit, sit_again, sit_or_refused
-from .words import SLOW_US, commands, fields
+from .words import CALM, SLOW_US, commands, fields
 
 _TASK = "labs/4-persistence/README.md, Task "
 _FIRST = "wal.00000001"
@@ -88,6 +88,7 @@ async def segments_are_reserved(c: Cluster) -> None:
 
 
 @_test("Small batches share a segment", rule=_TASK + "1b",
+       config={**CALM, "segment_bytes": _ROOMY_FILE},
        needs="files_are_durable")
 async def segments_are_filled(c: Cluster) -> None:
     """A follower stores tiny entries, one at a time."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any, Dict, Iterator, List, Sequence, Tuple
 
 from conclave import Region, changed, start_crashing, test
 
@@ -29,6 +29,23 @@ def largest(regions: List[Region]) -> Region:
     return max(regions, key=lambda one: one.end - one.start)
 
 
+def record_among(c: Any, regions: List[Region], command: bytes) -> Region:
+    """The region with a command's record. A store may also have prepared its
+    next file, which need not consist of zeros."""
+    fitting = [region for region in regions if len(command)
+               <= region.end - region.start < c.config["segment_bytes"] - 8]
+    return largest(fitting or regions)
+
+
+def some_of(c: Any, offsets: Sequence[int]) -> List[int]:
+    """All offsets, or a sample if a format pads its data: each one costs a
+    restart."""
+    if len(offsets) <= 128:
+        return list(offsets)
+    return [*offsets[:64], *sorted(c.rng.sample(offsets[64:-16], 48)),
+            *offsets[-16:]]
+
+
 async def record_of(c: Any, command: bytes) -> Region:
     """Where one command's record stands."""
     before = await c.disk.image(1)
@@ -38,15 +55,15 @@ async def record_of(c: Any, command: bytes) -> Region:
                               "contents of the disk",
             observed="the synced contents of the disk are unchanged",
             rule=DURABLE, hint=SYNCED)
-    return largest(regions)
+    return record_among(c, regions, command)
 
 
 def places(c: Any, region: Region, every: int) -> List[int]:
     """Offsets in a region: every second one, say, the first of them drawn; in
     the real world, where each takes a real start, three that are drawn."""
     if c.proxy.name == "sim":
-        return list(range(region.start + c.rng.randrange(every), region.end,
-                          every))
+        return some_of(c, range(region.start + c.rng.randrange(every),
+                                region.end, every))
     return sorted(c.rng.sample(range(region.start, region.end),
                                min(3, region.end - region.start)))
 
@@ -61,8 +78,8 @@ async def torn_writes(c):
     each crash."""
     await leads(c)
     record = await record_of(c, b"measured")
-    count = record.end - record.start + 2
-    for k in range(count):
+    lengths = some_of(c, range(record.end - record.start + 2))
+    for k in lengths:
         await c.disk.set(1, torn_at=k)
         await c.crash_at(1, "sync", 1)
         await c.log.propose(1, b"torn%04d" % k, SOON_S)
@@ -76,7 +93,7 @@ async def torn_writes(c):
                     "record."):
             await back(c)
         check_known(c)
-    return f"{count} torn writes"
+    return f"{len(lengths)} torn writes"
 
 
 @test("A torn record at the end of the log is dropped, and the log "
@@ -142,7 +159,12 @@ async def with_entries(c: Any, book: List[bytes]
         c.check(found, expected="acknowledging an entry changes the durable "
                                 "contents of the disk",
                 observed="the disk is unchanged")
-        regions.append(largest(found))
+        record = record_among(c, found, data)
+        # A record that came with a whole new file ends before the next one.
+        regions = [region._replace(end=record.start)
+                   if region.name == record.name
+                   and region.start < record.start < region.end else region
+                   for region in regions] + [record]
         # The first entry also changes the term, which may have its own file.
         rewrites |= last > 0 and _overwrites(images[-2], found)
     await c.power_cut(1)

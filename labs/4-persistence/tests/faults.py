@@ -8,6 +8,7 @@ import itertools
 from typing import Any, Dict, List, Optional
 
 from conclave import RESTORE, SNAPSHOT, Failure, Method, test
+from conclave.language._outages import BUDGET_MS, check_stalled_disk
 
 from .install import matches
 from .seat import Seat, sit, sit_again
@@ -226,7 +227,7 @@ async def install_on_bad_disk(c):
     snapshot, the follower must still have the snapshot after a crash. Finally,
     the node crashes when it has received half a snapshot. Its disk keeps all
     writes, even unsynced ones, and the restarted node must remove the partial
-    file."""
+    file. Its next sync never ends."""
     two, = await sit(c, 2)
     for n in range(1, 7):
         last = 10 * n
@@ -250,8 +251,28 @@ async def install_on_bad_disk(c):
     most = await states_kept(c, mark)
     await c.disk.set(1, through=1)
     await sends(c, two, 80, 0, 50)
-    await sit_again(c, 2)
+    two, = await sit_again(c, 2)
     await nothing_left(c, mark, most)
+    await c.disk.set(1, through=0)
+    await _install_on_stalled_disk(c, two, 70)
+
+
+async def _install_on_stalled_disk(c: Any, two: Seat, base: int) -> None:
+    """One snapshot ends with an entry that is only in memory, one after it."""
+    data = state_of(commands("held", base + 1))
+
+    async def send() -> None:
+        await two.send_append(3, base, 2, [(2, b"held%d" % (base + 1))])
+        for last in base + 1, base + 2:
+            await c.sleep(10)
+            await two.send(Method.INSTALL_SNAPSHOT, budget_ms=BUDGET_MS, term=3,
+                           leader=2, last_included_index=last, offset=0,
+                           last_included_term=2, done=True,
+                           data=state_of(commands("held", last)))
+
+    await check_stalled_disk(
+        c, send, lambda reply: reply.get("next_offset", 0) >= len(data),
+        "node 1 acknowledges no snapshot", violates="durable")
 
 
 async def no_snapshot(c: Any, **fault: int) -> None:

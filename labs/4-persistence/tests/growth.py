@@ -8,10 +8,12 @@ from conclave import SNAPSHOT, Cluster, test
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave.language._load import check_ends_under_load
 
-from .words import (ALONE, COMPACT, SOON_S, back, beginning, commands, leads,
+from .leader import Leader
+from .words import (ALONE, CALM, COMPACT, SOON_S, commands, leads, padded,
                     state_of, take_snapshot, write)
 
-FILLED = 24000   # bytes of commands in one life: several files
+FILLED = 24000   # bytes of log in one life, in the suggested format
+_BATCH_ENTRIES = 140  # Eight such batches of empty entries fill that log.
 _LIMITED = {**ALONE, "snapshot_log_bytes": 16384}
 
 
@@ -25,7 +27,7 @@ async def _limit_holds_under_load(c: Cluster) -> None:
     """The log always ends with entries that are not yet applied."""
     async def snapshot() -> None:
         first = c.log.reached(1)
-        await write(c, [b"large".ljust(3 * c.config["snapshot_log_bytes"])])
+        await write(c, [padded(b"large", 3 * c.config["snapshot_log_bytes"])])
         while _covered(c) <= first:
             await c.sleep(20)
 
@@ -52,7 +54,7 @@ async def _limit_counts_bytes(c: Cluster) -> None:
             if _covered(c) <= first:
                 with c.story.quiet():
                     await asyncio.gather(*(
-                        write(c, [bytes([turn, one]).ljust(size)])
+                        write(c, [padded(bytes([turn, one]), size)])
                         for one in range(count)))
         await c.until(lambda: _covered(c) > first, limit_s=SOON_S,
                       what=f"a snapshot is taken of a log of over {limit} "
@@ -109,39 +111,41 @@ async def seldom_if_large(c):
     return f"{count} snapshots"
 
 
-async def one_life(c: Cluster, number: int) -> int:
-    """Node 1 is restarted with a log of several files, and cuts it behind a
-    snapshot, twice: the bytes on its disk then, less those of states."""
-    book = commands(f"life {number}.", 8, size=FILLED // 8)
-    await write(c, book)
-    await c.power_cut(1)
-    await back(c)
-    for last in commands(f"last {number}.", 2, size=FILLED // 8):
-        await write(c, [last])
+async def one_life(lead: Leader) -> int:
+    """Node 1 restarts with a log of several files, and takes two snapshots.
+    Returns the bytes on its disk then."""
+    c = lead.c
+    for _ in range(8):
+        await lead.append(lead.top + _BATCH_ENTRIES, 0)
+    await lead.restart()
+    for _ in range(2):
+        await lead.append(lead.top + _BATCH_ENTRIES, 0)
+        await lead.go_on()
         await take_snapshot(c)
     await c.sleep(1000)
     await c.disk.set(1, through=1)   # a removal need not be durable
     await c.disk.set(1, through=0)
-    state = beginning(commands("life 0.", 2, size=FILLED // 8))
-    return sum(len(data) for data in (await c.disk.image(1)).values()
-               if state not in data)
+    return await c.disk.size_bytes(1)
 
 
 # In the simulated world only: it looks at what is not durable yet.
 @test("Log files from before a restart are also removed", part="B", points=1,
-      nodes=1, config={**ALONE, "segment_bytes": 4096}, worlds=("sim",),
+      peers=[2, 3], config={**CALM, "segment_bytes": 4096}, worlds=("sim",),
       rule="labs/4-persistence/README.md, Task 10: segments that are no "
            "longer needed are removed",
       needs="restart_from_snapshot")
 async def former_files_go(c):
     """Six times, the log is filled, the node is restarted, and the log is
-    compacted. Disk usage must not keep growing."""
-    await leads(c)
-    sizes = [await one_life(c, number) for number in range(6)]
+    compacted. Its entries are empty, so the state does not grow. Neither may
+    the disk usage."""
+    lead = Leader(c)
+    lead.has_no_ops = True
+    await lead.sit()
+    sizes = [await one_life(lead) for _ in range(6)]
     c.check(min(sizes[-2:]) <= max(sizes[:2]) + FILLED, node=1,
             expected="a newly compacted log uses about as much disk space "
                      "after six restarts as after two",
-            observed="after each restart, the log files used "
+            observed="after each restart, the files used "
             + ", ".join(f"{size >> 10}" for size in sizes) + " KiB",
             hint="Recovery must rebuild the list of log files. For each file, "
                  "recovery must also find the base index at which that file "

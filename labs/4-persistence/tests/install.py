@@ -8,7 +8,8 @@ import contextlib
 import struct
 from typing import Any, List
 
-from conclave import RESTORE, Method, test
+from conclave import RESTORE, Failure, Method, test
+from conclave.language._outages import BUDGET_MS, OUTAGE_MS, repeat_slowly
 from conclave.language.seat import ErrorReply
 
 from .model import Model
@@ -150,8 +151,9 @@ async def older_comes_late(c):
     """The follower receives snapshots that are older than its own snapshot,
     older than its applied entries, and older than its stored entries. It is
     then asked to take a snapshot during the installation of a newer snapshot
-    on a slow disk. Finally, a new leader sends an older snapshot, and the
-    power fails."""
+    on a slow disk. A new leader sends an older snapshot, and the power fails.
+    In the simulator, a newer snapshot finally arrives while a sync of the
+    node's own snapshot takes over a minute."""
     two, = await sit(c, 2)
 
     async def send_older(covered: List[bytes], term: int = 1) -> None:
@@ -212,6 +214,32 @@ async def older_comes_late(c):
         await two.append(2, last + 1, 1, commit=last + 1)
         await has_book(c, 1, book(last) + [b"one more"],
                        "all commands, after a crash")
+    if c.proxy.name == "sim":
+        await _install_during_long_sync(c, two, last + 10)
+
+
+async def _install_during_long_sync(c: Any, two: Seat, last: int) -> None:
+    data = state_of(book(last))
+    c.may_give_up(1)
+    await c.disk.set(1, op_us=2000)
+    written = (await c.disk.counts(1)).bytes
+    taking = asyncio.ensure_future(
+        c.cmd(1, "SNAPSHOT", timeout_s=BUDGET_MS / 1000))
+    while not taking.done() and (await c.disk.counts(1)).bytes == written:
+        await c.sleep(1)
+    await c.disk.set(1, sync_us=1000 * OUTAGE_MS)  # for the sync of that write
+    await c.sleep(100)
+    await c.disk.set(1, sync_us=0, op_us=0)
+    await repeat_slowly(c, lambda: two.send(
+        Method.INSTALL_SNAPSHOT, budget_ms=BUDGET_MS, term=2, leader=2,
+        last_included_index=last, last_included_term=1, done=True, data=data))
+    with contextlib.suppress(Failure):  # The node may have given up.
+        await taking
+    with c.hint("Wait for the snapshot in progress without a timeout, or "
+                "refuse the chunk."):
+        two, = await sit_again(c, 2)
+        await two.install_all(2, last, 1, data, len(data))
+        await has_book(c, 1, book(last), "the newer snapshot's commands")
 
 
 async def repeat_first_request(c: Any, two: Seat, last: int) -> None:

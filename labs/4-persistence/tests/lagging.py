@@ -9,7 +9,7 @@ from conclave import SNAPSHOT, Cluster, Frame, Method, test
 
 from .seat import Seat, sit
 from .send import lead_with_snapshot
-from .words import COMPACT, SOON_S, stopped, take_snapshot
+from .words import COMPACT, SOON_S, padded, stopped, take_snapshot
 
 COMMAND = 16000         # bytes
 WORTH = 10 * COMMAND    # of log: more than a quarter of any ledger's state
@@ -37,6 +37,7 @@ class Lagger:
         self.pace = SLOW
         self.offered = 0    # the last entry of the latest snapshot it was sent
         self.has = 0        # that of the latest one that it has whole
+        self.outdated = 0   # It hurries through the snapshots up to this one.
 
     def set_pace(self, pace: str) -> None:
         self.pace = pace
@@ -59,7 +60,7 @@ class Lagger:
     async def take(self, frame: Frame) -> None:
         msg, count = frame.msg, len(frame.msg["data"])
         self.offered = msg["last_included_index"]
-        if self.pace == SLOW:
+        if self.pace == SLOW and self.offered > self.outdated:
             count = min(count, 1)
             await self.seat.c.sleep(200)
         elif msg["done"]:
@@ -99,7 +100,7 @@ class Turn:
         with c.story.quiet():
             while self.grown < size:
                 name = b"%d." % len(c.log.proposals)
-                await c.log.commit(name.ljust(COMMAND), among=[1])
+                await c.log.commit(padded(name, COMMAND), among=[1])
                 self.grown += COMMAND
         c.note(f"{self.grown // 1000} KB are committed after entry "
                f"{self.base}; snapshot_log_bytes is {WORTH // 1000} KB")
@@ -110,7 +111,7 @@ class Turn:
 
     def check_waits(self, when: str) -> None:
         self.c.check(
-            self.has_waited() or not self.is_cut(), node=1,
+            self.has_waited() or self.five.offered <= self.base, node=1,
             expected="node 5's snapshot transfer is not restarted while it is "
                      "making progress",
             observed=f"{when}, node 1 took a new snapshot and sent the new "
@@ -189,8 +190,14 @@ async def take_turns(c: Cluster, two: Seat, three: Lagger,
               c.rng.choice([breaks_off, deposed, asked_for])]
     c.rng.shuffle(events)
     waits = False       # a former snapshot has waited
+
+    def are_level() -> bool:
+        """A transfer may first finish with the snapshot that it began with."""
+        three.outdated = five.outdated = max(three.offered, five.offered) - 1
+        return five.offered == three.offered > three.has
+
     for event in events:
-        await c.until(lambda: five.offered == three.offered > three.has,
+        await c.until(are_level,
                       what="nodes 3 and 5 are sent the latest snapshot",
                       limit_s=SOON_S, rule=COMPACT)
         await c.sleep(SEDATE["heartbeat_ms"])

@@ -8,6 +8,7 @@ from typing import Any
 
 from conclave import Method, test
 from conclave.language._load import check_ends_under_load
+from conclave_lab_3_replication.full_disk import append_to_stalled_disk
 
 from .seat import Seat, sit, sit_again
 from .words import (ALONE, BRISK, CALM, DURABLE, GROUP, KEPT, PATIENT,
@@ -94,7 +95,8 @@ async def term_survives(c):
 
 
 async def _batches_of_every_size(c: Any, two: Seat, last: int, term: int) -> None:
-    """The requests of a round arrive during a sync, and can share the next."""
+    """The requests of a round arrive during a sync, and can share the next.
+    This ends a test."""
     for requests, count, size in ((1, 1, 0), (1, 1, c.rng.randint(256, 9000)),
                                   (7, 1024, 0), (1, 1, c.rng.randint(1 << 16, 1 << 17)),
                                   (5, 1, 1_000_000)):
@@ -121,6 +123,7 @@ async def _batches_of_every_size(c: Any, two: Seat, last: int, term: int) -> Non
             c.check(await two.has(term, last, term), node=1,
                     expected=f"the log has entry {last}, which was acknowledged",
                     observed="the entry is missing after the restart")
+    await append_to_stalled_disk(c, two, term, last)
 
 
 @test("Entries that a follower acknowledged survive a crash",
@@ -129,7 +132,8 @@ async def _batches_of_every_size(c: Any, two: Seat, last: int, term: int) -> Non
       about="term-kept", safety=True)
 async def append_survives(c):
     """Syncs are slow, and the node crashes as soon as it has replied. Its
-    batches range from one empty entry to thousands, and to several megabytes."""
+    batches range from one empty entry to thousands, and to several megabytes.
+    Finally, a sync never ends."""
     two, = await sit(c, 2)
     await c.disk.set(1, sync_us=SLOW_US)
     last, last_term = 0, 0

@@ -9,6 +9,7 @@ from typing import Any, AsyncIterator, Awaitable, List, Sequence, Tuple
 
 from conclave import Cluster, Failure, Method, test
 from conclave.language._handover import hand_back
+from conclave.language._outages import outlast
 
 from .seat import Seat, sit, sit_again
 from .words import (COMPACT, HELD, INSTALL, PATIENT, PAST_TAIL, SOON_S,
@@ -264,9 +265,9 @@ async def deposed_by_chunk(c):
 @test("An interrupted transfer is restarted", part="B", points=1,
       peers=[2, 3], config=CHUNKS, rule=INSTALL)
 async def transfer_broken_off(c):
-    """The stream to the follower breaks in the middle of a transfer, and the
-    follower loses the chunks that it had. The follower must receive the whole
-    snapshot from the start."""
+    """The follower falls silent in the middle of a transfer, for a minute in
+    the simulator. Its stream breaks, and it loses the chunks that it had. The
+    follower must receive the whole snapshot from the start."""
     three, _, following = await lead_with_snapshot(c)
     try:
         for _ in range(2):
@@ -274,6 +275,8 @@ async def transfer_broken_off(c):
             await three.reply(frame, next_offset=len(frame.msg["data"])
                               + frame.msg["offset"])
         await next_chunk(c, three)
+        c.note("node 3 stops replying")
+        await outlast(c, 0)
         three.asked_on.reset()
         c.note("the stream from node 1 to node 3 breaks")
         three.asked_on = await three.peer.accept(1, SOON_S)

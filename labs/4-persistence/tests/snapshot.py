@@ -9,7 +9,7 @@ from conclave import (RESTORE, SNAPSHOT, Failure, Method, Region, changed,
                       start_crashing, test, try_start)
 
 from ._corruption import _corruptions, _replace_disk
-from .damage import largest
+from .damage import largest, some_of
 from .words import (ALONE, BRISK, COMPACT, DAMAGE, KEPT, SLOW_US, SOON_S,
                     TAKEN, _until_taken, back, beginning, commands, commit_all,
                     commit_past_tail, everyone_back, has_all,
@@ -234,7 +234,8 @@ async def damaged_snapshot(c):
                              "of the disk",
             observed="the disk is unchanged", rule=COMPACT)
     count = region.end - region.start
-    spots = range(0, count, 7) if c.proxy.name == "sim" else [0, count // 2]
+    spots = some_of(c, range(0, count, 7)) if c.proxy.name == "sim" \
+        else [0, count // 2]
     for at in spots:
         await c.disk.restore(1, image)
         await c.disk.flip(1, region.name, region.start + at,

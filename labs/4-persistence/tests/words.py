@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import random
 import struct
 from typing import (Any, Awaitable, Callable, Dict, Iterable, List, Sequence,
                     Tuple)
@@ -112,9 +113,15 @@ def check_known(c: Any) -> None:
                                     "correct.")
 
 
+def padded(name: bytes, size: int) -> bytes:
+    """A command of at least this size, even for a store that compresses it."""
+    head = name.ljust(min(size, 64), b".")
+    return head + random.Random(name).randbytes(max(0, size - len(head)))
+
+
 def commands(prefix: str, count: int, size: int = 0) -> List[bytes]:
     """Different commands of a size."""
-    return [f"{prefix}{number}".encode().ljust(size, b".")
+    return [padded(f"{prefix}{number}".encode(), size)
             for number in range(1, count + 1)]
 
 
