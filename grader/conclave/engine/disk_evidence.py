@@ -44,8 +44,9 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
         return "; ".join(backtrace.student_calls(binary_of(change.node),
                                                  change.stack))
 
-    unsynced = [history.changes[key] for key in moment.unsynced if is_demanded
-                and not _is_of_recovery(history.changes[key], history, scene, moment)]
+    unsynced = [history.changes[key] for key in moment.unsynced if is_demanded]
+    unsynced = [change for change in unsynced
+                if not _is_of_recovery(change, history, scene, moment)]
     # If the check saw a missing sync, a harmless crash explains nothing.
     is_about_sync = "sync" in demand or bool(unsynced)
     result.disk = disk_text.summary(
@@ -81,10 +82,13 @@ def _is_of_recovery(change: Change, history: DiskHistory, scene: Scene,
     """Whether a restarted node made a change, and has shown nothing since. No
     other node or client can have relied on such a change."""
     node, record = change.node, scene.record
-    has_crashed = any(isinstance(event, Crash) and event.node == node
-                      and event.time_us <= change.time_us for event in history.events)
-    shown_us = [frame.time_us for frame in record.frames[:moment.frames] if frame.frm == node]
-    shown_us += [act.time_us for act in record.acts.get(node, ()) if act.kind == APPLY]
+    has_crashed = any(
+        isinstance(event, Crash) and event.node == node
+        and event.time_us <= change.time_us for event in history.events)
+    shown_us = [frame.time_us for frame in record.frames[:moment.frames]
+                if frame.frm == node]
+    shown_us += [act.time_us for act in record.acts.get(node, ())
+                 if act.kind == APPLY]
     shown_us += [asked.ended_us for asked in scene.operations
                  if asked.node == node and asked.ended_us is not None]
     return has_crashed and not any(change.time_us <= time_us <= moment.time_us

@@ -65,12 +65,13 @@ def withhold(result: TestResult) -> None:
 
 
 def needs_no_request(result: TestResult) -> bool:
-    """A hint that is only a guess comes on request, unless the lab is guided."""
-    return _is_certain(result) or _level(result.name.partition("/")[0]) == guidance.GUIDED
+    """A guess comes on request, unless the lab is guided."""
+    lab = result.name.partition("/")[0]
+    return _is_certain(result) or _level(lab) == guidance.GUIDED
 
 
 def _is_certain(result: TestResult) -> bool:
-    """Whether the hint is about what the run showed, or says how to run the test."""
+    """Whether the hint is about what was observed, or how to run the test."""
     evidence = result.evidence
     return bool(
         result.location and evidence.diagnosis_label != "exited"
@@ -102,4 +103,4 @@ def consistent(hint: str, result: TestResult) -> str:
         return _AFTER_FAILURE
     if not (evidence.lost_nothing and "sync" in hint.lower()):
         return hint
-    return NOTHING_LOST if evidence.has_own_files else f"{NOTHING_LOST} {BUFFERED}"
+    return NOTHING_LOST + ("" if evidence.has_own_files else f" {BUFFERED}")

@@ -62,7 +62,8 @@ class Choice(unittest.TestCase):
                              failed_check=result(check, points=0)))
             failed = [name for name in drawn if drawn[name] != "passed"]
             unsafe = [name for name in failed if drawn[name] != "failed"]
-            self.assertEqual(telling.most_telling(lab).name, f"election/{failed[0]}")
+            self.assertEqual(
+                telling.most_telling(lab).name, f"election/{failed[0]}")
             self.assertEqual(telling.most_telling(lab, safety_first=True).name,
                              f"election/{(unsafe or failed)[0]}")
 
@@ -71,14 +72,16 @@ class Choice(unittest.TestCase):
         run = Run("own", [result(first), result(later, safety=True)])
         for stub in first, later:
             lab = lab_of(run, stub_steps=[self.steps[stub]])
-            self.assertIs(telling.most_telling(lab, safety_first=True), run.tests[0])
+            self.assertIs(telling.most_telling(lab, safety_first=True),
+                          run.tests[0])
 
     def test_a_skipped_safety_test_stands_for_its_prerequisite(self):
         first, needed, skipped, *_ = self.steps
         tests = [result(first), result(needed), result(
             skipped, safety=True, was_run=False, needs=f"election/{needed}")]
-        self.assertIs(telling.most_telling(lab_of(Run("own", tests)), safety_first=True),
-                      tests[1])
+        self.assertIs(
+            telling.most_telling(lab_of(Run("own", tests)), safety_first=True),
+            tests[1])
 
     def test_a_stopped_grade_shows_the_stack_that_failed(self):
         for failed in "own", "reference":
@@ -163,14 +166,20 @@ class Evidence(unittest.TestCase):
         self.assertIn("granted (reply in flight)", self.vote(5, True))
         self.assertIn("granted (too late", self.vote(100_001))
 
-    def test_an_unsynced_change_of_a_recovery_explains_nothing_until_the_node_acts(self):
+    def test_a_recovery_s_unsynced_change_matters_once_the_node_acts(
+            self):
         change = mock.Mock(node=1, time_us=20)
-        for crash_us, sent_us, is_irrelevant in (10, 5, True), (10, 25, False), (30, 5, False):
+        for crash_us, sent_us, is_irrelevant in (10, 5,
+                                                 True), (10, 25,
+                                                         False), (30, 5,
+                                                                  False):
             record = Record(print)
-            record.frames.append(Frame("PING", 0, 1, b"", time_us=sent_us, frm=1))
-            self.assertEqual(disk_evidence._is_of_recovery(
-                change, mock.Mock(events=[Crash(crash_us, 1, True)]), Scene([1], record),
-                record.moment(40)), is_irrelevant)
+            record.frames.append(
+                Frame("PING", 0, 1, b"", time_us=sent_us, frm=1))
+            self.assertEqual(
+                disk_evidence._is_of_recovery(
+                    change, mock.Mock(events=[Crash(crash_us, 1, True)]),
+                    Scene([1], record), record.moment(40)), is_irrelevant)
 
     def test_a_result_is_never_blank(self):
         for blank in "", repr(b""):
