@@ -130,6 +130,10 @@ class Advice(unittest.TestCase):
         for how in "helper", "crash", "aside":
             self.assertEqual(self.shown(how), ("", "", True), how)
 
+    def test_a_check_that_cites_another_rule_is_not_the_tests_subject(self):
+        self.assertEqual(self.shown("own", rule="another"),
+                         ("its rule", "", True))
+
     def test_a_generated_test_has_no_general_hint(self):
         self.assertEqual(self.shown("own", seeds=4), ("its rule", "", False))
 
