@@ -88,14 +88,17 @@ class Book:
                 f"{text.rstrip()}\n{fence}\n")
 
     def _home(self, text: str) -> str:
-        """The README, with a tour and the download after its introduction."""
+        """The README. Its first screen has the download, the first commands
+        and a tour."""
         title, introduction, rest = text.split("\n\n", 2)
         unpack = (f"tar xf {self._download}\n"
                   f"cd {self._download.removesuffix('.tar.gz')}\n")
         return "\n\n".join([
-            title, introduction, _FIRST_TOUR, "## Getting started",
-            f"**[Download the labs]({urllib.parse.quote(self._download)}).** "
-            + rest.replace("```\n", f"```\n{unpack}", 1)])
+            title, introduction,
+            f"**[Download the labs]({urllib.parse.quote(self._download)})**, "
+            "unpack them, and run `make learn` there. Or first step through "
+            "this tour:", _FIRST_TOUR, "## Getting started",
+            rest.replace("```\n", f"```\n{unpack}", 1)])
 
     def _link(self, page: str, link: re.Match[str]) -> str:
         url = urllib.parse.urlsplit(link["url"] or "")
