@@ -129,7 +129,7 @@ async def _serve(session: Session, page: Callable[[], str], port: int,
                 "Ctrl-C to stop.")
     if session.runner.is_reference:
         report.line("To break Raft yourself, click Tours and puzzles, and "
-                    "choose a challenge.")
+                    "choose a puzzle.")
     if sys.stdout.isatty():
         browser.open_page(address)
     while not stop.is_set():

@@ -77,21 +77,31 @@ class Session:
 
     def page(self, text: str) -> str:
         """The playground, opened on a scenario."""
-        menu = {"Free play":
-                {lab.title + (", 5 nodes" if nodes == 5 else ""):
-                 free_play(name, nodes)
-                 for name, lab in self.runner.labs.items() for nodes in (3, 5)
-                 if nodes == 3 or lab.stages[1:] and not lab.elective}}
-        menu["Tours"] = {syntax.parse(one).title: one
-                         for one in self.tours.values()}
-        menu["Challenges" if self.runner.is_reference else "Puzzles"] = {
-            one.title: one.text for one in puzzles.started(self.runner)}
-        for name, challenge in self.challenges.items():
+        return document.html({"text": text, "menu": self._menu(),
+                              "first_tour": self.tours.get("first-election")})
+
+    def _menu(self) -> Dict[str, Dict[str, Dict[str, str]]]:
+        """Scenarios by lab, by kind and by title."""
+        labs = self.runner.labs
+        menu: Dict[str, Dict[str, Dict[str, str]]] = {
+            name: {"Tours": {}, "Puzzles": {}, "Free play": {}}
+            for name in labs}
+        for name, text in self.tours.items():
+            lab = tours.TOURS[name].lab
+            menu[lab]["Tours"][syntax.parse(text).title] = text
+        for puzzle in puzzles.started(self.runner):
+            menu[puzzle.lab]["Puzzles"][puzzle.title] = puzzle.text
+        for title, text in self.challenges.items():
+            lab = self.lab
             with contextlib.suppress(BadScenario):  # It is shown when opened.
-                name = syntax.parse(challenge).title or name
-            menu.setdefault("Challenges", {})[name] = challenge
-        return document.html({"text": text, "menu": {
-            group: texts for group, texts in menu.items() if texts}})
+                scenario = syntax.parse(text)
+                title, lab = scenario.title or title, scenario.lab
+            menu.get(lab, menu[next(iter(labs))])["Puzzles"][title] = text
+        for name in labs:
+            menu[name]["Free play"]["3 nodes"] = free_play(name, 3)
+            if labs[name].stages[1:] and not labs[name].elective:
+                menu[name]["Free play"]["5 nodes"] = free_play(name, 5)
+        return {labs[name].title: kinds for name, kinds in menu.items()}
 
     def answer(self, action: str, body: str) -> str:
         """`action` is one of ACTIONS. Without a line, it is the first stop."""

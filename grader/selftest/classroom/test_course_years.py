@@ -121,7 +121,7 @@ class Edits(Results):
         with mock.patch.object(session.puzzles, "started", lambda _: []):
             page = session.Session(
                 mock.Mock(root=self.folder, labs={})).page("")
-        self.assertRegex(page, '"Challenges".*"draft".*"Week five"')
+        self.assertRegex(page, '"Puzzles".*"draft".*"Week five"')
 
 
 @unittest.skipUnless(shutil.which("git"), "needs git")

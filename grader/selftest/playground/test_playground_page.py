@@ -22,6 +22,12 @@ VOTES_TWICE = planted.load(planted.path_of(
 TWO_CANDIDATES = "lab election\ntimeout 1\ntimeout 3\ncall 1,3>2 RequestVote\n"
 
 
+def menu(start):
+    """The clicks that open the scenario whose text starts like this."""
+    button = f'[value^="{start}"]'
+    return "#open", f"#menu details:has({button}) summary", f"details {button}"
+
+
 class Playground(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -41,7 +47,7 @@ class Playground(unittest.TestCase):
     def setUp(self):
         self.page.do("Page.bringToFront")
         self.page.visit(self.address)
-        self.page.tap("#open", '#menu [value^="lab election"]')
+        self.page.tap(*menu("lab election"))
         if self.source.read_text() != CORRECT:
             self.edit(CORRECT)
 
@@ -103,7 +109,7 @@ class Playground(unittest.TestCase):
 
     def test_a_puzzle_is_solved_by_clicking(self):
         page = self.page
-        page.tap("#open", '#menu [value^="puzzle double-vote"]')
+        page.tap(*menu("puzzle double-vote"))
         self.assertIn("yours is changed: labs/2-election/election.c:",
                       page.text("place"))
         self.assertIn("+ is_free = true;", page.text("diff"))
@@ -181,7 +187,7 @@ class Playground(unittest.TestCase):
 
     def test_a_tour_with_a_takeover_a_crash_and_the_skeleton(self):
         page = self.page
-        page.tap("#open", '[value^="title A first election"]', "#next")
+        page.tap(*menu("title A first election"), "#next")
         narrated = page.text("caption")
         page.move("2", "timeout")
         self.assertEqual(self.roles(), ["candidate", "candidate", "follower"])
@@ -203,7 +209,7 @@ class Playground(unittest.TestCase):
 
     def test_a_tour_asks_for_a_prediction(self):
         page = self.page
-        page.tap("#open", '[value^="title A first election"]')
+        page.tap("#open", "#menu .primary")
         for address in self.address, self.address + "first-election":
             page.visit(address)
             page.press(*["ArrowRight"] * 4)
@@ -223,7 +229,7 @@ class Playground(unittest.TestCase):
     def test_a_command_and_a_cut_in_another_lab(self):
         page = self.page
         page.visit(self.solution)
-        page.tap("#open", '#menu [value^="lab rpc"]', "#partition",
+        page.tap(*menu("lab rpc"), "#partition",
                  '#menu [value="1"]', '#menu [value="2"]',
                  '#menu [value="cut 2>1"]', '[data-key="1"]', "#command")
         page.do("Input.insertText", text="rpc.call 2 add 7")

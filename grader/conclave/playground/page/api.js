@@ -65,7 +65,8 @@ import { byId } from "./dom.js";
  * @property {Step[]} [steps]
  * @property {string} [code]
  * @property {string} [text]
- * @property {Record<string, Record<string, string>>} [menu]
+ * @property {Record<string, Record<string, Record<string, string>>>} [menu] By lab, kind and title.
+ * @property {string | null} [first_tour]
  *
  * @typedef {{error: string, details?: string, line?: number}} Refusal
  */

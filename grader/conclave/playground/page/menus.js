@@ -166,10 +166,24 @@ export function sourceMenu() {
     [choice("Cancel", ""), choice("Show the source code", "show")]);
 }
 
-/** @param {string[]} solved Titles of puzzles. */
+/** @type {Record<string, string>} */
+const KINDS = { "Tours": "watch, and predict", "Puzzles": "make it go wrong", "Free play": "your own moves" };
+
+/**
+ * Offers the first tour, and then each lab's scenarios. One lab is unfolded at a time.
+ * @param {string[]} solved Titles of puzzles.
+ */
 export function scenarioMenu(solved) {
-  const columns = Object.entries(setup.menu ?? {}).map(([group, texts]) => make("section", {},
-    make("b", {}, group), ...Object.entries(texts).map(([title, text]) =>
-      choice(text.startsWith("puzzle ") && solved.includes(title) ? `${title} (solved)` : title, text))));
-  return open(byId("open"), "Open a scenario", [make("div", { className: "columns" }, ...columns)]);
+  const labs = Object.entries(setup.menu ?? {});
+  const tours = labs.flatMap(([, kinds]) => Object.entries(kinds.Tours));
+  const [first, text] = tours.find(([, one]) => one === setup.first_tour) ?? tours[0] ?? [];
+  const start = text ? [make("button", { className: "primary", value: text }, `Start here: ${first}`)] : [];
+  const column = (/** @type {string} */ kind, /** @type {Record<string, string>} */ texts) =>
+    make("section", {}, make("p", {}, make("b", {}, kind), make("span", { className: "quiet" }, `: ${KINDS[kind]}`)),
+      ...Object.entries(texts).map(([title, one]) =>
+        choice(one.startsWith("puzzle ") && solved.includes(title) ? `${title} (solved)` : title, one)));
+  const folds = labs.map(([lab, kinds]) => make("details", { name: "lab" }, make("summary", {}, lab),
+    make("div", { className: "columns" }, ...Object.entries(kinds)
+      .filter(([, texts]) => Object.keys(texts).length).map(([kind, texts]) => column(kind, texts)))));
+  return open(byId("open"), "Tours and puzzles", [...start, ...folds]);
 }
