@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import pathlib
 from typing import Dict, List, Set
 
-from ..course import tasks
+from ..course import chapters, tasks
 from ..course.spec import Lab
 from ..engine.grading import Order
 from ..reports.explanation import Workspace
@@ -27,36 +26,36 @@ def describe(order: Order) -> Workspace:
         is_started = submission.stage(lab) is not None and \
             begun.is_begun(order.root, submission, lab)
         files = begun.untouched(order.root, submission, lab)
-        deferred = _deferred_files(order.root, lab)
         for name in users:
-            if is_started:
-                is_needed = _needs_all(order, name)
+            if not is_started:
+                unwritten.setdefault(name, []).append(lab)
+            elif files:
+                later = _needed_later(order, lab, name)
                 skeletons.setdefault(name, []).extend(
                     f"{lab.folder}/{file}" for file in files
-                    if is_needed or file not in deferred)
-            else:
-                unwritten.setdefault(name, []).append(lab)
+                    if file not in later)
     return Workspace(order.folder, order.html or order.pages, unwritten,
                      skeletons)
 
 
-def _deferred_files(root: pathlib.Path, lab: Lab) -> Set[str]:
-    """The files that no step of the first round edits."""
-    early: Set[str] = set()
-    late: Set[str] = set()
-    for task in tasks.of_lab(root / "labs" / lab.folder):
-        (late if task.is_deferred else early).update(dict(task.code))
-    return late - early
-
-
-def _needs_all(order: Order, name: str) -> bool:
-    """Whether a lab's chosen tests all lie beyond the first round. Only then
-    can a deferred file be the reason that none passes."""
+def _needed_later(order: Order, lab: Lab, user: str) -> Set[str]:
+    """The files of `lab` that self-study reaches only after one of the chosen
+    tests of `user`. They cannot be the reason that none of those passes."""
     course = next(course for course in order.courses
-                  if course.lab.name == name)
+                  if course.lab.name == user)
     directory = order.root / "labs" / course.lab.folder
     if not tasks.has_first_round(directory):
-        return True
+        return set()
+    ranks = chapters.ranks(tasks.of_lab(directory))
     checks = [tasks.checked_by(directory, test.name, test.part)
               for test in course.tests]
-    return all(task and task.is_deferred for task in checks)
+    reached = min((ranks[task.label] if task else -1 for task in checks),
+                  default=-1)
+    below = tasks.of_lab(order.root / "labs" / lab.folder)
+    ranks = chapters.ranks(below)
+    early: Set[str] = set()
+    late: Set[str] = set()
+    for task in below:
+        files = late if ranks[task.label] > reached else early
+        files.update(dict(task.code))
+    return late - early

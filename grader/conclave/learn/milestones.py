@@ -1,7 +1,7 @@
 """The points at which a learner's code can run as a cluster of real processes.
 
-The assignments (course/tasks.py) and the chapters (chapters.py) have each one's
-command and things to try.
+The assignments and the chapters have each one's command and things to try
+(course/tasks.py and course/chapters.py).
 """
 
 from __future__ import annotations

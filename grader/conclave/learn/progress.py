@@ -322,7 +322,8 @@ class Progress:
         if step is None:
             return []
         stretch = self.stretch(step)
-        is_begun = any(map(self._shows_work, stretch[:stretch.index(step) + 1]))
+        so_far = stretch[:stretch.index(step) + 1]
+        is_begun = any(map(self._shows_work, so_far))
         others = [other for other in self.steps
                   if other.chapter and other.new_code and other.lab != step.lab
                   and other.id not in self.skipped]

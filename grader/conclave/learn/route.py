@@ -2,7 +2,7 @@
 
 A class goes lab by lab. A self-study workspace takes two rounds: first each
 core lab up to its heading "Limits", which gives a working store, and then the
-rest in chapters (chapters.py). The electives follow.
+rest in chapters (course/chapters.py). The electives follow.
 """
 
 from __future__ import annotations
@@ -14,13 +14,12 @@ from typing import List, Optional, Set, Tuple
 
 from basics.lab_names import name_of
 
-from ..course import (discover, frozen_tests, schedule, self_study, syllabus,
-                      tasks)
+from ..course import (chapters, discover, frozen_tests, schedule, self_study,
+                      syllabus, tasks)
 from ..course.course_file import CourseFile
 from ..course.places import Function
 from ..course.spec import SIM
 from ..submissions import older, reference
-from . import chapters
 from .code import LabCode
 
 FIRST_ROUND, SECOND_ROUND, NO_ROUND = 1, 2, 3  # in the order of the route
@@ -89,24 +88,23 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                     tuple(one for one in task.code if one not in seen),
                     number if has_rounds else NO_ROUND, task.milestone))
                 seen.update(task.code)
-    return sorted(_in_chapters(found), key=lambda step: step.round)
+    return sorted(_in_chapters(labs, found), key=lambda step: step.round)
 
 
-def _in_chapters(by_lab: List[Step]) -> List[Step]:
+def _in_chapters(labs: pathlib.Path, by_lab: List[Step]) -> List[Step]:
     """Orders the second round. The steps that no chapter takes come last."""
+    left = [step for step in by_lab if step.round == SECOND_ROUND]
+    ranks = {folder: chapters.ranks(tasks.of_lab(labs / folder))
+             for folder in {step.folder for step in left}}
     ordered: List[Step] = []
-    left = list(by_lab)
-    for chapter in chapters.load():
-        for stop in chapter.stops:
-            for step in [step for step in left if step.lab == stop.lab
-                         and step.round == SECOND_ROUND]:
-                left.remove(step)
-                ordered.append(replace(step, chapter=chapter))
-                if step.task.label == stop.label:
-                    break
-            if stop.milestone and ordered and ordered[-1].lab == stop.lab:
-                ordered[-1] = replace(ordered[-1], milestone=stop.milestone)
-    return ordered + left
+    for rank, stop in enumerate(chapters.stops()):
+        taken = [replace(step, chapter=stop.chapter) for step in left
+                 if ranks[step.folder][step.task.label] == rank]
+        if taken and stop.milestone:
+            taken[-1] = replace(taken[-1], milestone=stop.milestone)
+        ordered += taken
+    placed = {step.id for step in ordered}
+    return ordered + [step for step in by_lab if step.id not in placed]
 
 
 def optional(root: pathlib.Path, of_lab: Step, label: str) -> Optional[Step]:

@@ -31,8 +31,8 @@ def lines(session: Session, width: int) -> List[Line]:
     skipped_lab_1 = not progress.code(step.stack[0]).is_started
     provided = list(_provided(progress, step))
     is_first = step in progress.steps and progress.position(step) == 1
-    prefaces = [prose(tasks.purpose(progress.root / readme) if is_first else ""),
-                prose(_chapters(progress, step)),
+    purpose = tasks.purpose(progress.root / readme) if is_first else ""
+    prefaces = [prose(purpose), prose(_chapters(progress, step)),
                 prose(_opening(progress, step)),
                 prose(task.lesson if skipped_lab_1 else ""),
                 prose(f"{task.provided_text}\n\n{_OLDER}" if provided else "")]

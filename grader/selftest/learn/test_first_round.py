@@ -23,7 +23,7 @@ from shared_objects import share_objects
 from store_client import wait_until
 
 SLOW = 65
-_TABLE = r"applied +keys"  # How far a follower has come depends on the machine.
+_TABLE = r"applied +keys"  # A follower's progress depends on the machine.
 # What each chapter's opening prints, by its first step.
 FAULTS = {
     "kv/2a": r"OK.*kv/2b.*kv/2c",
@@ -36,7 +36,7 @@ FAULTS = {
 GAINS = {
     "rpc/4b": r'"hi".* 5  fine',
     "election/7": r"node (\d) leads in term.*node (?!\1)\d leads in term",
-    "replication/7b": r"applied at index.*applied at index.*commands applied: 2",
+    "replication/7b": r"(applied at index.*){2}commands applied: 2",
     "kv/1b": r'OK.*"blue".*"blue"',
     "kv/2e": r"\) 1.*\) 2.*\) 1.*\) 0.*OK.*\(nil\).*\) 1.*OK",
     "persistence/7b": r'node 1 failed to start.*"blue"',
@@ -73,7 +73,7 @@ def try_out(work, milestone):
                         if "(integer)" in line).endswith("1\n")
 
         print("patience 180", file=demo.stdin)
-        if "LAB=rpc" in milestone.args:  # No person types before the nodes dial.
+        if "LAB=rpc" in milestone.args:  # The nodes have yet to dial.
             for peer in (2, 3) if "NODES=3" in milestone.args else (2,):
                 wait_until(lambda: is_linked(peer), f"a link to node {peer}")
         typed = re.findall("`(.*?)`", "".join(milestone.things_to_try))
@@ -101,7 +101,8 @@ class FirstRound(unittest.TestCase):
                                  "(?s)" + FAULTS[step.id])
             unchecked.append(step.id)
             milestone = milestones.of(progress, step)
-            if not (IS_FULL or milestone or step is progress.stretch(step)[-1]):
+            is_last = step is progress.stretch(step)[-1]
+            if not (IS_FULL or milestone or is_last):
                 continue
             if step.round == route.FIRST_ROUND:
                 work.run("grader/learn", step.id, "--use-model", "--yes")
@@ -125,10 +126,11 @@ class FirstRound(unittest.TestCase):
         written = (work.home / "labs/5-kv/state.c").read_text()
         work.save("labs/5-kv/state.c",
                   (ROOT / "labs/5-kv/state.c").read_text())
-        for test, is_deferred in ("sets_and_gets", False), ("keys", True):
+        for test, is_needed in ("keys", False), ("counters_restored", True):
             report = work.run("grader/grade", f"kv/{test}", "--world=sim",
                               "--no-memory-checks", status=1)
-            self.assertEqual("once.c" in report, is_deferred, report)
+            self.assertEqual("snapshot_file.c" in report, is_needed, report)
+            self.assertNotIn("once.c", report)
         work.save("labs/5-kv/state.c", written)
 
     def test_a_stuck_learner_continues_and_returns_in_a_low_panel(self):

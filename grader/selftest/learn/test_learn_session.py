@@ -10,10 +10,9 @@ import tempfile
 import unittest
 from unittest import mock
 
-from conclave.course import self_study, tasks
+from conclave.course import chapters, self_study, tasks
 from conclave.course.course_file import CourseFile
-from conclave.learn import (chapters, main, notices, route, scheduler, screen,
-                            task_page)
+from conclave.learn import main, notices, route, scheduler, screen, task_page
 from conclave.learn.check import Outcome
 from conclave.learn.progress import Progress
 from conclave.learn.session import Session
@@ -300,12 +299,12 @@ class Rounds(WithLabs):
             self.assertEqual(session.step.id, following.id)
             self.assertFalse(session.shows_failure, following.id)
             chapter = following.chapter
-            self.assertIn(f"chapter {chapter.number}" if chapter else "round 1",
-                          screen.header(session)[0].text)
-            page = " ".join(line.text for line in task_page.lines(session, 999))
+            stage = f"chapter {chapter.number}" if chapter else "round 1"
+            self.assertIn(stage, screen.header(session)[0].text)
+            page = " ".join(text for text, _ in task_page.lines(session, 999))
             self.assertEqual("To see it" in page, chapter != last.chapter)
             self.assertEqual(
-                all(other.fault in page for other in chapters.load()),
+                all(stop.chapter.fault in page for stop in chapters.stops()),
                 last.round != following.round)
             self.assertEqual(
                 page.startswith(tasks.purpose(

@@ -3,12 +3,18 @@ before its step and pass after it. Of the earlier checks and of the planted
 faults, it takes a sample; grader/selftest/steps runs them all. CI takes the
 first four of every twelve steps, because neighbors share a grade.
 
+The code at the end of each part must also earn all points of that part.
+
     ONLY_LAB=election make test ARGS=learn_walk     walks through one lab
 """
 
+import itertools
+import json
 import os
 import pathlib
 import random
+import shutil
+import subprocess
 import tempfile
 import unittest
 
@@ -69,3 +75,40 @@ class Walk(unittest.TestCase):
             for folder in sorted(chosen):
                 self.check_lab(Tasks(ROOT / "solution" / folder),
                                pathlib.Path(work))
+
+
+class Parts(unittest.TestCase):
+    def check_part(self, cuts, last, work):
+        """Grades the code after a part's last step, as a deadline would."""
+        labs = work / "labs"
+        for folder in ROOT.glob("solution/[0-9]*-*"):
+            shutil.copytree(folder, labs / folder.name, dirs_exist_ok=True)
+        for name, text in cuts.after(last.label).items():
+            (labs / cuts.lab.name / name).write_text(text)
+        (work / "course.ini").write_text(
+            f"[lab {last.lab}]\nparts = {' '.join(last.parts) or 'warmup'}\n")
+        graded = subprocess.run(
+            [ROOT / "grader/grade", last.lab, f"--submission={labs}",
+             f"--hidden={ROOT}/solution/hidden", f"--json={work}/result.json",
+             "--world=sim", "--no-memory-checks",
+             *([] if IS_FULL else ["--seeds=1"])],
+            env={**os.environ, "CONCLAVE_COURSE": f"{work}/course.ini"},
+            text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.assertEqual(graded.returncode, 0, graded.stdout)
+        result = json.loads((work / "result.json").read_text())
+        self.assertGreater(result["score"], 0)
+        self.assertEqual(result["score"], result["max_score"])
+
+    def test_the_steps_of_a_part_earn_all_of_its_points(self):
+        """test_reference.py grades each lab's last part."""
+        with tempfile.TemporaryDirectory(prefix="cv-parts-") as work:
+            for path in sorted(ROOT.glob("labs/*/tasks.ini")):
+                if os.environ.get("ONLY_LAB", "") not in path.parent.name:
+                    continue
+                cuts = Tasks(ROOT / "solution" / path.parent.name)
+                parts = [list(steps) for _, steps in itertools.groupby(
+                    (task for task in cuts.tasks if not task.optional),
+                    lambda task: task.parts)]
+                for steps in parts[:-1]:
+                    with self.subTest(steps[-1].id):
+                        self.check_part(cuts, steps[-1], pathlib.Path(work))
