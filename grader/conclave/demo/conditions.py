@@ -103,11 +103,14 @@ def parted(names: str) -> Condition:
 
 
 def logs_match(names: str) -> Condition:
-    """The nodes' logs end with the same committed entry."""
+    """The nodes' logs agree, and end with the same committed entry."""
     def holds(state: State) -> bool:
         ends = {one.log[-1] if one.log else None for one in state.of(names)}
         end = ends.pop()
-        return not ends and end is not None and end.is_committed
+        terms = {(entry.index, entry.term) for one in state.of(names)
+                 for entry in one.log}
+        return not ends and end is not None and end.is_committed and \
+            len(terms) == len(dict(terms))
     return holds
 
 

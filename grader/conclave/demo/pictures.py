@@ -306,11 +306,11 @@ def _cell_text(entry: str) -> str:
 
 def _log_notes(scene: Scene, nodes: Sequence[NodeView]) -> List[str]:
     stalled = [
-        f"node {node['id']} up to {scene.health[node['id']].applied}"
+        f"{scene.health[node['id']].applied} on node {node['id']}"
         for node in nodes
         if scene.health[node["id"]].is_stalled
     ]
-    notes = [f"Applied only: {', '.join(stalled)}."] if stalled else []
+    notes = [f"Last applied: {', '.join(stalled)}."] if stalled else []
     if any(node["role"] in ("down", "paused", "silent") for node in nodes):
         notes.append("Faded: as last seen.")
     if any(node["ineffective"] for node in nodes):

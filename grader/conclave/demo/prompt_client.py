@@ -150,7 +150,8 @@ class PromptClient:
     def advice(self, node: int) -> str:
         """What to check if a node, or 0 for any, has given no answer."""
         watch, ids = self._watch, self._cluster.ids
-        log = f"`log {node or 1}` shows node {node or 1}'s output"
+        node = node or watch.claims() or 1
+        log = f"`log {node}` shows node {node}'s output"
         if not any(self._cluster.faults.now.values()) and all(
             map(watch.is_up, ids)
         ):
