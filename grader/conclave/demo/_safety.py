@@ -200,8 +200,9 @@ class Safety:
         return finish
 
     def _report(self, violations: Iterable[Violation]) -> None:
+        # Correct code may take a damaged last record for a torn one.
         for violation in violations:
-            if not self.alarm:
+            if not self.alarm and not self._cluster.is_damaged:
                 self.alarm = (
                     f"Safety rule broken at {time.strftime('%H:%M:%S')}: "
                     f"{violation.expected}. Seen: {violation.observed}. "

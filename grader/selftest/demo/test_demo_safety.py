@@ -38,6 +38,7 @@ class RedLine(unittest.TestCase):
             (self.path / f"node-{node}").mkdir()
         cluster = SimpleNamespace(
             ids=[1, 2],
+            is_damaged=False,
             nodes={1: mock.Mock(), 2: mock.Mock()},
             folder=SimpleNamespace(path=self.path, authors=["/mine"]),
         )
