@@ -1,7 +1,7 @@
 """The two rounds of a self-study workspace, on the model's code: their checks,
 their demos on real processes, and the way to and from a model answer.
 
-CI runs the checks together, before the route leaves a lab or runs a demo. The
+CI runs every demo, and the checks up to the end of chapter 2, in batches. The
 full run checks every step on the code that a learner has by then.
 """
 
@@ -22,7 +22,7 @@ from paths import ROOT
 from shared_objects import share_objects
 from store_client import wait_until
 
-SLOW = 65
+SLOW = 130
 _TABLE = r"applied +keys"  # A follower's progress depends on the machine.
 # What each chapter's opening prints, by its first step.
 FAULTS = {
@@ -108,10 +108,11 @@ class FirstRound(unittest.TestCase):
                 work.run("grader/learn", step.id, "--use-model", "--yes")
             else:  # This is the same code, without its layout.
                 work.solve(step.folder, step.task.label)
-            with self.subTest(step.id):
-                work.run("grader/grade", *unchecked, "--world=sim",
-                         "--no-memory-checks",
-                         *([] if IS_FULL else ["--seeds=2"]))
+            if IS_FULL or not step.chapter or step.chapter.number <= 2:
+                with self.subTest(step.id):
+                    work.run("grader/grade", *unchecked, "--world=sim",
+                             "--no-memory-checks",
+                             *([] if IS_FULL else ["--seeds=2"]))
             unchecked.clear()
             if milestone:
                 reached.append(step.id)

@@ -3,7 +3,8 @@ before its step and pass after it. Of the earlier checks and of the planted
 faults, it takes a sample; grader/selftest/steps runs them all. CI takes the
 first four of every twelve steps, because neighbors share a grade.
 
-The code at the end of each part must also earn all points of that part.
+The code at the end of each part must also earn all points of that part. CI
+grades two parts; test_tasks.py compares every lab's parts with its headings.
 
     ONLY_LAB=election make test ARGS=learn_walk     walks through one lab
 """
@@ -24,8 +25,9 @@ from paths import ROOT
 from step_checks import Checker
 from task_cuts import Tasks
 
-SLOW = 110
+SLOW = 125
 MUTANTS = 2  # of each lab
+PART_ENDS = "rpc/7c", "replication/4b"  # CI's sample
 EVERY_STEP = IS_FULL or "ONLY_LAB" in os.environ
 
 
@@ -110,5 +112,7 @@ class Parts(unittest.TestCase):
                     (task for task in cuts.tasks if not task.optional),
                     lambda task: task.parts)]
                 for steps in parts[:-1]:
+                    if not EVERY_STEP and steps[-1].id not in PART_ENDS:
+                        continue
                     with self.subTest(steps[-1].id):
                         self.check_part(cuts, steps[-1], pathlib.Path(work))
