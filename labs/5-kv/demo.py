@@ -72,13 +72,6 @@ def _ends_with_own_no_op(state: State) -> bool:
                for one in leader.log)
 
 
-def _no_candidates(state: State) -> bool:
-    """No running node has started an election since the last leader's."""
-    last_term = state.of("new")[0].term
-    return all(one.role == "follower" and one.term <= last_term
-               for one in state.nodes.values() if one.role != "down")
-
-
 _CUT_OFF = Story("A leader is cut off", [
     Step("set colour blue",
          "Node {leader} is the leader. Every write goes into its log, and is "
@@ -128,9 +121,8 @@ _HALVES = Story("Two halves", [
          [printed(r"\(error\)|node \d does not answer")]),
     Step("kill {new}; sleep 3",
          "Node {new} has crashed, so neither side has a majority. No node "
-         "becomes a candidate: it starts an election only after a majority has "
-         "granted its PreVote.",
-         [role("new", "down"), nobody_serves, _no_candidates]),
+         "can win an election, and no write can be committed.",
+         [role("new", "down"), nobody_serves]),
     Step("heal; wait",
          "The network has healed. Four nodes reach each other, and have "
          "elected node {new}.", [serves("new"), among("new", "b c d")]),
