@@ -30,7 +30,7 @@ FAULTS = {
     "persistence/2d": r'"pink"',
     "replication/2c": rf"none was lost.*{_TABLE}",
     "replication/4c": r"OK.*OK.*step kv/5",
-    "kv/7": r"\) 1.*\) 1.*\) 2.*\"2\"",
+    "kv/7": r"\) 1.*step kv/10.*\(nil\)",
     "rpc/5a": r"RPC_UNREACHABLE"}
 # What each milestone prints, by the step before it.
 GAINS = {
