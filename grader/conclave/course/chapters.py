@@ -4,7 +4,7 @@ A chapter starts with `## Title`, one sentence on what is wrong with the store,
 and a longer explanation. A `make demo` command with a list of things to type
 shows that fault. Each line such as
 
-    Up to: replication/11 kv/5b persistence
+    Up to: replication persistence kv/5b
 
 then takes the remaining steps of these labs in turn, up to the named step or
 to the lab's end. A milestone follows the line, as in an assignment.

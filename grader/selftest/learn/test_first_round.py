@@ -41,7 +41,7 @@ GAINS = {
     "kv/2e": r"\) 1.*\) 2.*\) 1.*\) 0.*OK.*\(nil\).*\) 1.*OK",
     "persistence/7b": r'node 1 failed to start.*"blue"',
     "replication/10c": rf"none was lost.*{_TABLE}",
-    "persistence/12": r'OK.*OK.*OK.*"blue"',
+    "kv/5b": r'OK.*OK.*OK.*"blue"',
     "kv/6": rf"OK.*OK.*{_TABLE}",
     "kv/12": r'\) 1.*\) 1.*killed.*\) 1.*"1"',
     "rpc/7c": r'"hi"',

@@ -292,8 +292,6 @@ class Rounds(WithLabs):
             entered.append(following.folder[0])
             self.solve(last.folder, last.task.label)
             self.assertEqual(self.learn(last.id).following().id, following.id)
-            if not following.task.code:
-                continue
             shutil.rmtree(self.top / "build")
             session = self.learn()
             self.assertEqual(session.step.id, following.id)
@@ -312,7 +310,7 @@ class Rounds(WithLabs):
             self.assertTrue(last.milestone or chapter == last.chapter)
             self.assertEqual(bool(notices.milestone(session, has_keys=False)),
                              bool(last.milestone))
-        self.assertEqual("".join(entered), "2345" "5" "4" "3" "34545" "5" "1")
+        self.assertEqual("".join(entered), "2345" "5" "4" "3" "345" "5" "1")
 
     def finish_first_round(self):
         for folder, label in (("1-rpc", "8a"), (LAB, "7"),
@@ -344,7 +342,7 @@ class Rounds(WithLabs):
                 ("1-rpc", "13d", "kv/2a", "kv/2b"),
                 ("3-replication", "9b", "replication/8c", "replication/10c"),
                 ("3-replication", "6f", "replication/11", "kv/2a"),
-                ("4-persistence", "10d", "persistence/11a", "kv/2a")):
+                ("4-persistence", "14c", "persistence/13f", "kv/2a")):
             self.solve(folder, label)
             shutil.rmtree(self.top / "build", ignore_errors=True)
             session = self.learn()
