@@ -96,12 +96,14 @@ class Session:
             with contextlib.suppress(BadScenario):  # It is shown when opened.
                 scenario = syntax.parse(text)
                 title, lab = scenario.title or title, scenario.lab
-            menu.get(lab, menu[next(iter(labs))])["Puzzles"][title] = text
+            kinds = menu.setdefault(lab, {"Tours": {}, "Puzzles": {}})
+            kinds["Puzzles"][title] = text
         for name in labs:
             menu[name]["Free play"]["3 nodes"] = free_play(name, 3)
             if labs[name].stages[1:] and not labs[name].elective:
                 menu[name]["Free play"]["5 nodes"] = free_play(name, 5)
-        return {labs[name].title: kinds for name, kinds in menu.items()}
+        return {labs[name].title if name in labs else name: kinds
+                for name, kinds in menu.items()}
 
     def answer(self, action: str, body: str) -> str:
         """`action` is one of ACTIONS. Without a line, it is the first stop."""
