@@ -28,7 +28,7 @@ def warnings(plan: CourseFile, courses: Sequence[Course],
     for course in graded:
         found += _overridden_points(
             plan, defined.get(course.lab.name, course), course)
-        found += _removed_points(plan, defined.get(course.lab.name, course))
+        found += _removed_points(plan, course)
         found += _hidden_without_part(plan, course)
         found += omitted_keys.dropped_later(plan, course)
         found += [line.removeprefix("warning: ") for line in own_labs.warnings(
@@ -90,14 +90,14 @@ def _unused_tests(plan: CourseFile, labs: Collection[str]) -> Iterator[str]:
                        f"{plan.path.name} names {directory.name}")
 
 
-def _removed_points(plan: CourseFile, defined: Course) -> Iterator[str]:
+def _removed_points(plan: CourseFile, graded: Course) -> Iterator[str]:
     """Finds `points` for tests that only earlier kits grade."""
     if plan.kit:
         return
-    for section in plan.sections_of(defined.lab.name):
-        for name in syllabus.removed(section.points, defined):
-            yield (f"[lab {section.title}] gives points to {name}, which this "
-                   "kit no longer grades; remove that entry, or set `kit` to "
+    for section in plan.sections_of(graded.lab.name):
+        for name in syllabus.removed(section.points, graded):
+            yield (f"[lab {section.title}] gives points to {name}, which it "
+                   "no longer grades; remove that entry, or set `kit` to "
                    "keep the earlier tests")
 
 

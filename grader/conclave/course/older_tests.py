@@ -79,6 +79,19 @@ class OlderTests:
         return {name for number in self._all
                 for name in self._lines(number, "tests").get(lab, {})}
 
+    def layout(self, number: str, lab: Lab, tests: Sequence[Test]
+               ) -> List[Test]:
+        """Stand-ins with the names, parts and points of a released kit's
+        tests, followed by the course's own tests among `tests`."""
+        points = self._lines(number, "tests").get(lab.name, {})
+        found = []
+        for part, names in self._lines(number, "order").get(lab.name,
+                                                            {}).items():
+            found += [dataclasses.replace(tests[0], name=name, part=part,
+                                          points=int(points[name]))
+                      for name in names.split()]
+        return found + [test for test in tests if test.from_course]
+
     def newer_checks(self, lab: Lab) -> List[Test]:
         """The lab's checks that the chosen kit did not have."""
         number = self._first_with(lab, self._tested)

@@ -4,6 +4,7 @@ The oracle is that kit's own `grader/grade --list`. COURSES=N sets the number
 of course files per kit.
 """
 
+import collections
 import os
 import pathlib
 import random
@@ -13,6 +14,7 @@ import sys
 import tempfile
 import unittest
 
+from classroom.marks import lab_doubts
 from conclave.course import course_file, discover
 from packing import course
 from paths import ROOT
@@ -68,6 +70,19 @@ class Pinned(unittest.TestCase):
                     ROOT, course_file.read(self.path, ROOT), self.courses,
                     hidden=False)}
 
+    def check_totals(self, section, tests):
+        """A test with its own points may have moved into a part that has a
+        total. The part's other tests then share that total."""
+        numbers = {name: int(number) for name, number
+                   in re.findall(r"(\w+): (\d+)", section)}
+        for name in numbers.keys() & tests.keys():
+            self.assertEqual(tests[name][1], numbers[name])
+        totals = collections.Counter()
+        for name in tests.keys() - numbers.keys():
+            totals[tests[name][0]] += tests[name][1]
+        for part in numbers.keys() & totals.keys():
+            self.assertEqual(totals[part], numbers[part])
+
     def test_a_pin_gives_that_kits_points_and_no_pin_keeps_totals(self):
         for kit, commit in WITH_COURSE_FILES.items():
             tree, rng = released_tree(commit), random.Random(kit)
@@ -82,10 +97,17 @@ class Pinned(unittest.TestCase):
                     with self.subTest(kit=kit, section=own):
                         self.assertEqual(set(pinned[lab].items()),
                                          set(then[lab].items()))
-                        for part, total in re.findall(r" ([A-Z]): (\d+)", own):
-                            self.assertEqual(int(total), sum(
-                                points for its, points
-                                in unpinned[lab].values() if its == part))
+                        self.check_totals(own, unpinned[lab])
+
+    def test_points_for_a_removed_or_moved_test_get_a_warning(self):
+        for keys in ("points = equal_snapshots: 3",
+                     "parts = A\npoints = every_crash: 3"):
+            self.path.write_text(f"[lab persistence]\n{keys}\n")
+            warning, = lab_doubts.before_grading(
+                course_file.read(self.path, ROOT), ["persistence"])
+            self.assertIn(keys.split()[-2].rstrip(":"), warning)
+        with self.assertRaisesRegex(course_file.BadCourse, "matches no test"):
+            self.today("[lab persistence]\nparts = A\npoints = new_node: 3\n")
 
     def test_a_pinned_course_may_name_a_newer_test(self):
         text = "[course]\nkit = 1.5\n[lab election]\n"
