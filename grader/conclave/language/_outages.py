@@ -28,7 +28,7 @@ _Send = Callable[[], Awaitable[Any]]
 _IsPromise = Callable[[Dict[str, Any]], Any]
 
 
-async def outlast(c: Cluster, real_ms: int) -> None:
+async def wait_out(c: Cluster, real_ms: int) -> None:
     """Lets an outage last. With real processes, it lasts `real_ms`."""
     if c.proxy.name == "sim":
         c.note(f"this lasts for {OUTAGE_MS // 1000} s")

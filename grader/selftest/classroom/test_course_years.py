@@ -119,8 +119,10 @@ class Edits(Results):
         self.write("solution/challenges/ours.scenario", "title Week five\n")
         self.write("solution/challenges/draft.scenario", "no such move\n")
         with mock.patch.object(session.puzzles, "started", lambda _: []):
+            labs = {course.lab.name: course.lab for course
+                    in discover.load_all(ROOT / "labs", ["election"])}
             page = session.Session(
-                mock.Mock(root=self.folder, labs={})).page("")
+                mock.Mock(root=self.folder, labs=labs)).page("")
         self.assertRegex(page, '"Puzzles".*"draft".*"Week five"')
 
 

@@ -6,7 +6,7 @@ import pathlib
 import tempfile
 import unittest
 
-from conclave.course import discover, kit
+from conclave.course import discover, frozen_tests, kit
 from conclave.submissions.older import BadKit, Kits
 from paths import ROOT
 
@@ -78,8 +78,8 @@ class Begun(unittest.TestCase):
     def test_every_assignment_has_all_its_points(self):
         for number, labs, points in (("1.0", 6, 550), ("1.1", 11, 800)):
             kits = self.kits("", number)
-            asked = {name: kits.asked(one.lab, one.tests)
-                     for name, one in COURSES.items()
+            asked = {one.lab.name: kits.asked(one.lab, one.tests)
+                     for one in frozen_tests.load_all(ROOT, number)
                      if kits.of(one.lab) == number}
             with self.subTest(number):
                 self.assertEqual(len(asked), labs)

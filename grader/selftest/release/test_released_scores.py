@@ -17,7 +17,7 @@ import tempfile
 import unittest
 
 from conclave.common.c_source import without_comments
-from conclave.course import discover
+from conclave.course import frozen_tests
 from conclave.course.results import OWN
 from conclave.course.spec import SIM
 from conclave.engine.grading import Grading, Order
@@ -63,7 +63,7 @@ def grade(archive, labs, work):
     run.mkdir()
     with tarfile.open(archive) as tar:
         tar.extractall(submission)
-    courses = discover.load_all(ROOT / "labs")
+    courses = frozen_tests.load_all(ROOT, archive.parent.name)
     chosen = [one for one in courses if one.lab.folder in labs]
     grading = Grading(Order(
         root=ROOT, all_labs=[one.lab for one in courses], courses=chosen,

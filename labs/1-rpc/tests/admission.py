@@ -146,7 +146,7 @@ class Load:
             await self.burst(1, method)
 
     async def check_exempt_range(self) -> None:
-        """A node that exempts a range of methods must exempt both of its ends."""
+        """A node that exempts a range must exempt both of its ends."""
         refused = [method for method in (0, METHOD_SERVICES - 1) if failed(
             await self.c.cmd(1, "RPC.CALL", 1, method, ""), "RPC_REFUSED")]
         self.bucket.take(0, 2)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Dict, List
 
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
-from conclave.language._outages import BUDGET_MS, outlast
+from conclave.language._outages import BUDGET_MS, wait_out
 from .messages import Service
 from .retry import operation
 from .words import (CALM, FAILED, LONG_MS, MANY, MAX_BODY, NO_METHOD, ONCE,
@@ -138,7 +138,7 @@ async def duplicate_waits(c):
     await c.sleep(150)
     early = {frame.call_id for frame in c.frames
              if (frame.type, frame.frm) == ("REPLY", 1)}
-    await outlast(c, 0)
+    await wait_out(c, 0)
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     for call, stream in zip(again, (None, other)):
         reply = await seat.answered(call, stream)

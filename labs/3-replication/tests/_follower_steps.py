@@ -276,7 +276,8 @@ async def busy_applier_reports(c: Cluster) -> None:
 
 
 @_check("The search for conflict_index stops after the base", nodes=5,
-        part="B", peers=[2, 3, 4, 5], rule="labs/3-replication/README.md, Task 2d")
+        part="B", peers=[2, 3, 4, 5],
+        rule="labs/3-replication/README.md, Task 2d")
 async def conflict_after_base(c: Cluster) -> None:
     """The follower has four entries of term 1, and two are compacted."""
     two, three = await sit(c, 2, 3)

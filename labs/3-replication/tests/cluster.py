@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave.language._outages import BUDGET_MS, outlast
+from conclave.language._outages import BUDGET_MS, wait_out
 
 from .causes import test
 from .words import (BRISK, COMPLETE, LEADERS, PROPOSE, READS, SAME,
@@ -61,7 +61,7 @@ async def follower_fails(c):
     await c.kill(other)
     alone = asyncio.ensure_future(
         c.log.propose(made.node, b"alone", BUDGET_MS / 1000))
-    await outlast(c, 400)
+    await wait_out(c, 400)
     c.check(not alone.done() or not alone.result().ok,
             expected="no command is committed while only one of three nodes is "
                      "up",
@@ -244,7 +244,7 @@ async def cut_off_unconfirmed(c):
     found = await c.log.commit(b"second", among=others(c, made.node))
     late = asyncio.ensure_future(c.log.confirm(made.node, BUDGET_MS / 1000))
     await c.power_cut(*others(c, made.node))
-    await outlast(c, 200)
+    await wait_out(c, 200)
     for one in (asked, late):
         c.check(not one.done() or one.result() != "OK",
                 expected=f"node {made.node} does not confirm its leadership, "

@@ -111,7 +111,7 @@ async def seldom_if_large(c):
     return f"{count} snapshots"
 
 
-async def one_life(lead: Leader) -> int:
+async def _one_life(lead: Leader) -> int:
     """Node 1 restarts with a log of several files, and takes two snapshots.
     Returns the bytes on its disk then."""
     c = lead.c
@@ -141,7 +141,7 @@ async def former_files_go(c):
     lead = Leader(c)
     lead.has_no_ops = True
     await lead.sit()
-    sizes = [await one_life(lead) for _ in range(6)]
+    sizes = [await _one_life(lead) for _ in range(6)]
     c.check(min(sizes[-2:]) <= max(sizes[:2]) + FILLED, node=1,
             expected="a newly compacted log uses about as much disk space "
                      "after six restarts as after two",

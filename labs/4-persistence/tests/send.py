@@ -9,7 +9,7 @@ from typing import Any, AsyncIterator, Awaitable, List, Sequence, Tuple
 
 from conclave import Cluster, Failure, Method, test
 from conclave.language._handover import hand_back
-from conclave.language._outages import outlast
+from conclave.language._outages import wait_out
 
 from .seat import Seat, sit, sit_again
 from .words import (COMPACT, HELD, INSTALL, PATIENT, PAST_TAIL, SOON_S,
@@ -276,7 +276,7 @@ async def transfer_broken_off(c):
                               + frame.msg["offset"])
         await next_chunk(c, three)
         c.note("node 3 stops replying")
-        await outlast(c, 0)
+        await wait_out(c, 0)
         three.asked_on.reset()
         c.note("the stream from node 1 to node 3 breaks")
         three.asked_on = await three.peer.accept(1, SOON_S)

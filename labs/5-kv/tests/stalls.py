@@ -18,7 +18,7 @@ from typing import Any, Awaitable, Callable, List, NamedTuple, Sequence
 from conclave import Cluster, Follower, RespError, follow, leads, power_cut
 from conclave.common.resp import encode_command
 from conclave.language._durations import check_prompt
-from conclave.language._outages import BUDGET_MS, GIVING_UP_HINT, outlast
+from conclave.language._outages import BUDGET_MS, GIVING_UP_HINT, wait_out
 from conclave.language.client import describe, describe_reply
 from conclave.observed.key_history import subject_of
 
@@ -142,7 +142,7 @@ class Stalls:
         """The last stall of a test. A leader may refuse in the end."""
         await self.begin(stall)
         self._may_refuse.set()
-        await outlast(self.c, 0)
+        await wait_out(self.c, 0)
         for ask, task in zip(self.asks, self.tasks):
             if task.done() and task.result() is not _GAVE_UP:
                 self.c.check(

@@ -7,7 +7,7 @@ from typing import Any, List
 
 from conclave import RespError, test
 from conclave.language._load import check_ends_under_load
-from conclave.language._outages import BUDGET_MS, check_no_promise, outlast
+from conclave.language._outages import BUDGET_MS, check_no_promise, wait_out
 
 from .messages import Method, View, command
 from .words import (CALM, HELD, JOINING, LEAVING, Member, Place, Request,
@@ -196,7 +196,7 @@ async def join_slowly(c: Any, monitor: Any, one: Place, takes_long: bool = False
                   what=f"{one.me} receives the state")
     if takes_long:
         joins.cancel()
-        await outlast(c, LONG_MS)
+        await wait_out(c, LONG_MS)
         joins = asyncio.ensure_future(one.join(monitor))
     else:
         await c.sleep(LONG_MS)

@@ -45,13 +45,20 @@ static int await_send_chunk(int peer, uint64_t term, struct image id,
     struct buf body = {0}, reply = {0};
     struct snapshot_reply answer;
 
-    put_install_snapshot(&body, &(struct install_snapshot){
-        .term = term, .leader = node_id(), .last_included_index = id.index,
-        .last_included_term = id.term, .offset = offset,
-        .done = offset + data.len == id.size, .data = data});
-    int outcome = await_rpc_call(&(struct rpc_call){
-        .peer = peer, .method = METHOD_INSTALL_SNAPSHOT, .body = buf_span(&body),
-        .timeout_ms = node_config()->rpc_timeout_ms}, &reply);
+    put_install_snapshot(
+        &body, &(struct install_snapshot){.term = term,
+                                          .leader = node_id(),
+                                          .last_included_index = id.index,
+                                          .last_included_term = id.term,
+                                          .offset = offset,
+                                          .done = offset + data.len == id.size,
+                                          .data = data});
+    int outcome = await_rpc_call(
+        &(struct rpc_call){.peer = peer,
+                           .method = METHOD_INSTALL_SNAPSHOT,
+                           .body = buf_span(&body),
+                           .timeout_ms = node_config()->rpc_timeout_ms},
+        &reply);
     if (outcome == OK)
         outcome = get_snapshot_reply(buf_span(&reply), &answer);
     if (outcome == OK) {
@@ -74,7 +81,7 @@ int await_snapshot_send(int peer, uint64_t term, uint64_t *match_index)
 
     while (leads(term) && !cancel_reason(co_token())) {
         if (id.index != newest.index &&
- (offset == 0 || node_now_us() - advanced_us > STALE_US)) {
+            (offset == 0 || node_now_us() - advanced_us > STALE_US)) {
             if (id.index)
                 co_spawn("sweep", sweep, NULL);
             id = newest;
@@ -191,7 +198,8 @@ static int await_chunk(void *arg, const struct rpc_request *request,
     struct snapshot_reply answer = {0};
 
     (void)arg;
-    if (get_install_snapshot(request->body, &m) != OK || m.leader != request->from)
+    if (get_install_snapshot(request->body, &m) != OK ||
+        m.leader != request->from)
         return RPC_FAILED;
     struct cancel *token = co_use(NULL);
     election_saw_term(m.term);
@@ -201,7 +209,8 @@ static int await_chunk(void *arg, const struct rpc_request *request,
     if (outcome == OK && m.term == raft.current_term) {
         if (holds(&m)) {
             answer.next_offset = UINT64_MAX;
-            if (!in.is_busy && in.term && in.out.id.index <= m.last_included_index) {
+            if (!in.is_busy && in.term &&
+                in.out.id.index <= m.last_included_index) {
                 in.is_busy = true;
                 await_discard();
                 in.is_busy = false;
