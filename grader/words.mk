@@ -1,12 +1,12 @@
 # Which variables a person may give to make. Included by the Makefile.
 
 # A person may give each variable in capitals that the makefiles read and do not set.
-# They are searched only if the command line has a variable.
+# They are searched only if the command line has a variable. Without awk, none is refused.
 READ = $(sort $(shell awk '/^(export )?[A-Z_]+ *[:+]?=/ { own[$$1 == "export" ? $$2 : $$1] } \
     { while (match($$0, /[$$][(][A-Z][A-Z_]*[)]/)) { \
         read[substr($$0, RSTART + 2, RLENGTH - 3)]; $$0 = substr($$0, RSTART + RLENGTH) } } \
     END { for (name in read) if (!(name in own)) print name }' $(wildcard Makefile \
-    grader/*.mk grader/*/*.mk grader/conclave/*/*.mk labs/*/commands.mk)))
+    grader/*.mk grader/*/*.mk grader/conclave/*/*.mk labs/*/commands.mk) 2>/dev/null))
 GIVEN = $(filter-out CURDIR OS $(filter-out %FLAGS,$(GIVEN_TO_TOOLS)),$(READ)) \
         $(NAMES:%=STAGE_%) $(CAPITALS) $(NAMES:%=OLDER_%) \
         $(foreach name,$(NAMES),$(addprefix $(name).,app below flags))
@@ -23,7 +23,7 @@ GIVEN_TO_TOOLS := AR AS CC CO CPP CTANGLE CWEAVE CXX FC GET LD LDLIBS LEX LINT M
 typed := $(strip $(if $(filter 0,$(MAKELEVEL)),$(foreach word,\
     $(filter-out $(GIVEN_TO_TOOLS),$(.VARIABLES)),\
     $(if $(filter command,$(origin $(word))),$(word)))))
-unknown := $(if $(typed),$(filter-out $(GIVEN),$(typed)))
+unknown := $(if $(typed),$(if $(READ),$(filter-out $(GIVEN),$(typed))))
 ifneq ($(unknown),)
 nearest := $(shell python3 -c 'import difflib, sys; \
     names = {name.upper(): name for name in sys.argv[2:]}; \

@@ -151,7 +151,8 @@ class FirstRound(unittest.TestCase):
         screen.press("m")
         screen.wait_for("comes after the hints")
         screen.press("hhhmu")
-        screen.wait_for("+ static void", "Replace all your code in 1-rpc")
+        screen.wait_for("Model answer: Start a coroutine",
+                        "Replace all your code in 1-rpc")
         screen.press("n")
         screen.wait_for("u:continue")
         self.assertEqual(sources(work), before)
