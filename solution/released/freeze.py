@@ -3,7 +3,7 @@
 
     python3 solution/released/freeze.py KIT COMMIT
 
-The tests are those of COMMIT, with solution/released/KIT/corrections.patch
+The tests are those of COMMIT, with solution/released/KIT/corrections.diff
 applied. A lab gets an archive only if its tests differ from the previous
 kit's.
 """
@@ -33,7 +33,7 @@ def released_tests(number: str, commit: str) -> Dict[pathlib.Path, Files]:
         ["git", "archive", commit, "labs", "solution/hidden"], cwd=ROOT)
     with tempfile.TemporaryDirectory() as scratch:
         subprocess.run(["tar", "x"], input=tar, cwd=scratch, check=True)
-        corrections = HERE / number / "corrections.patch"
+        corrections = HERE / number / "corrections.diff"
         if corrections.exists():
             subprocess.run(["git", "apply", str(corrections)], cwd=scratch,
                            check=True)
