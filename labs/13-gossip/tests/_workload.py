@@ -23,6 +23,7 @@ FAULTY_BUDGETS = {**BUDGETS, DELAY: 4000}
 
 _WRITES, _WRITE_MS, _TAIL_MS = 400, 20, 2000
 _WRITES_PER_INCREMENT = 16
+_LINK_MS = 100
 _IDLE_S, _ELEMENTS_PER_COMMAND = 40, 100
 
 
@@ -37,7 +38,7 @@ def _messages(frames: Sequence[Frame]) -> List[Frame]:
 
 async def warm_up(c: Cluster, elements_per_node: int = 1) -> Model:
     model = Model(c, base=4)
-    await c.link("*", "*", delay_ms=100)
+    await c.link("*", "*", delay_ms=_LINK_MS)
     with c.story.quiet():
         for node in c.ids:
             await model.add(node, *(_element(c)
@@ -63,6 +64,22 @@ async def inject_faults(c: Cluster, model: Model) -> None:
     c.note("these links are cut: " + ", ".join(
         f"{one}-{other}" for one, other in sorted(map(sorted, cut))), "cut")
     await c.link("*", "*", loss=0.05)
+
+
+async def delay_after_outage_ms(c: Cluster, model: Model) -> float:
+    """Isolates every node, repairs all links, and lets each node write."""
+    await c.partition(*([node] for node in c.ids))
+    await model.sleep(LIMIT_S * 1000)
+    await c.heal()
+    await c.link("*", "*", delay_ms=_LINK_MS)
+    await model.sleep(LIMIT_S * 1000)
+    added_ms: Dict[bytes, float] = {}
+    for node in model.running():
+        element = _element(c)
+        added_ms[element] = c.now_ms()
+        await model.add(node, element)
+    await model.converged()
+    return await _delay_ms(c, model.running(), added_ms)
 
 
 async def measure(c: Cluster, model: Model) -> Dict[str, float]:

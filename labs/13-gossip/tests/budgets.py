@@ -7,7 +7,8 @@ from conclave import test
 
 from ._model import MAX_ELEMENT_BYTES
 from ._workload import (BYTES, DELAY, FAULTY_BUDGETS, MESSAGES, SHARE,
-                        idle_bytes, inject_faults, judge, measure, warm_up)
+                        delay_after_outage_ms, idle_bytes, inject_faults,
+                        judge, measure, warm_up)
 
 _PART = {"part": "D", "ids": range(16), "worlds": ("sim",),
          "needs": ("set_spreads", "counts_once"),
@@ -60,9 +61,17 @@ async def idle_budget(c):
 @test("The budgets hold under faults", points=2, **_PART)
 async def budgets_under_faults(c):
     """The busiest node crashes, a fifth of the links are cut, and the others
-    lose one message in twenty."""
+    lose one message in twenty. Later, every node is isolated for a while.
+    After that, writes must spread within the same delay."""
     model = await warm_up(c, _OLD_ELEMENTS_PER_NODE)
     await inject_faults(c, model)
-    return judge(c, await measure(c, model),
-                 {MESSAGES: 6.61, BYTES: 2692, SHARE: 7.47, DELAY: 1463},
-                 FAULTY_BUDGETS)
+    summary = judge(c, await measure(c, model),
+                    {MESSAGES: 6.61, BYTES: 2692, SHARE: 7.47, DELAY: 1463},
+                    FAULTY_BUDGETS)
+    delay_ms = await delay_after_outage_ms(c, model)
+    c.check(delay_ms <= FAULTY_BUDGETS[DELAY],
+            expected=f"at most {FAULTY_BUDGETS[DELAY]:,} {DELAY} after the "
+                     "outage", observed=f"{delay_ms:,.0f} {DELAY}",
+            hint="Check what a failed call leaves behind, such as a longer "
+                 "pause.")
+    return summary

@@ -12,6 +12,7 @@ import re
 from typing import Any, Dict, Iterator, List, Sequence, Tuple
 
 from conclave import Region, changed, start_crashing, test
+from conclave.language._outages import Speed
 
 from .seat import sit, sit_again, sit_or_refused
 from .words import (ALONE, CALM, DAMAGE, DISK, DURABLE, FULL, SOON_S,
@@ -22,6 +23,8 @@ TIGHT = {**ALONE, "segment_bytes": 4096}
 SYNCED = ("Data is durable only after await_disk_sync has returned OK. "
           "await_store_sync must not return until await_disk_sync has "
           "returned OK.")
+_FULL_SPEED = ("labs/4-persistence/README.md, Part A: a node that does not "
+               "exit continues at full speed when there is free space")
 
 
 def largest(regions: List[Region]) -> Region:
@@ -332,11 +335,14 @@ async def full_disk(c):
     and frees space while the node is waiting for it. Each case fails a write
     in one round, and a sync in the other. After each restart, every
     acknowledged command must be present. A store that has reserved space may
-    accept more commands."""
+    accept more commands. A node that continues must be as fast as before."""
     await leads(c)
+    await c.disk.set(1, sync_us=2000)
+    speed = Speed(c, "a command",
+                  lambda turn: c.log.propose(1, b"timed %d" % turn, SOON_S))
+    await speed.measure()
     for time, room in enumerate((0, 3000, 6000, 12000) * 2):
-        await c.disk.set(1, room=room, sync_us=2000,
-                         full_at_sync=(time + time // 4) % 2)
+        await c.disk.set(1, room=room, full_at_sync=(time + time // 4) % 2)
         c.may_give_up(1)
         waiting = []
         for one in range(24):
@@ -353,6 +359,8 @@ async def full_disk(c):
         elif time > 3:
             await c.disk.set(1, full=1 << 30)
             await asyncio.gather(*waiting)
+            with c.aside():
+                await speed.check(_FULL_SPEED)
         await c.power_cut(1)
         await asyncio.gather(*waiting)
         await c.disk.set(1, full=1 << 30)
