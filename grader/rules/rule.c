@@ -90,7 +90,8 @@ static const struct rule elections[] = {
      "refuse every RequestVote, from any node and for any term. A restart does "
      "not end the promise."},
     {"released",
-     "a voter without an active promise adopts a candidate's higher term",
+     "a voter adopts a candidate's higher term unless it has recently heard "
+     "from the leader",
      "labs/6-lease/README.md, Part A, Task 1",
      "A voter's promise lasts for election_min_ms after the voter last heard "
      "from the leader. A leader's own promise lasts as long as its lease. The "
@@ -179,7 +180,7 @@ static const struct rule logs_rules[] = {
      "handout/raft/machine.h, await_machine_restore",
      "A restore that fails halfway has already destroyed the old state. Exit "
      "with node_fatal; the next start reads the snapshot again."},
-    {"term-durable", "a node syncs a term before a message carries it",
+    {"term-durable", "a node syncs a term before it sends that term",
      FIGURE_2 "persistent state",
      "Every message, even a refusal, must wait for a sync that started after "
      "the node adopted the term that the message carries."},

@@ -106,7 +106,7 @@ class CourseKeys(SharedKeys):
     hidden_results: str = key(
         choice("time", "visible", "after_due_date", "after_published"),
         "visible", STAFF,
-        "When [autograders](handing-out.md#platforms) show what depends on "
+        "When [autograders](handing-out.md#platforms) show the results of "
         "hidden tests: `visible`, `after_due_date` or `after_published`")
     kit: Optional[str] = key(
         TEXT, None, STUDENTS,
@@ -127,9 +127,8 @@ class CourseKeys(SharedKeys):
         name="supply")
     require_accept: bool = key(
         SWITCH, False, STAFF,
-        "`on` withholds all uploads until you "
-        "[accept](instructor.md#accepting-grades) the grades without open "
-        "warnings")
+        "With `on`, no file for upload is written until you have resolved all "
+        "warnings and [accepted](instructor.md#accepting-grades) the grades")
 
 
 @dataclass(frozen=True)
@@ -137,7 +136,7 @@ class LateKeys:
     """In [late], in [lab NAME], which overrides [late], and in late.json."""
 
     grace_minutes: float = key(
-        NUMBER, 0.0, STUDENTS, "The delay without a penalty")
+        NUMBER, 0.0, STUDENTS, "How late work may be without a penalty")
     percent_a_day: float = key(
         PERCENT, 0.0, STUDENTS,
         "The daily [penalty](instructor.md#late-penalties-and-extensions), as "
@@ -145,11 +144,11 @@ class LateKeys:
     most_percent: float = key(PERCENT, 100.0, STUDENTS, "The maximum penalty")
     closed_after_days: float = key(
         NUMBER, math.inf, STUDENTS,
-        "Later submissions score 0; `0` forbids late work")
+        "Work that is more days late than this scores 0; `0` forbids late work")
     free_days: float = key(
         NUMBER, 0.0, STUDENTS,
         "Slip days per student and term. Those used at earlier deadlines "
-        "count, even if a lab's section sets this key.")
+        "are subtracted, even if a lab's section sets this key.")
     most_free_days: float = key(
         NUMBER, math.inf, STUDENTS,
         "The most slip days that a student may use at one deadline")

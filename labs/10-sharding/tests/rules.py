@@ -61,7 +61,7 @@ def left_behind(c: Any) -> List[Tuple[int, Step]]:
            "next map. Check that the other controller reads the map again "
            "and does not carry out its own version.")
 def one_plan(c: Any) -> Optional[Breach]:
-    """Under one map number, a shard leaves one group and arrives at one group."""
+    """In one version of the map, a shard has one source and one destination."""
     known: Dict[Step, int] = {}
     for group, node, step in steps(c):
         if step.act not in _ACTS:

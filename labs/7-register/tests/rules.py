@@ -88,8 +88,8 @@ def forgot(c: Any, past: Answer, now: Answer) -> str:
       "await_cells_sync before every reply, even if nothing was written, and return "
       "only a value that the sync covered.")
 def replica_keeps(c: Any) -> Optional[Breach]:
-    """A replica always keeps a value that it has acknowledged or returned, or a
-    newer one."""
+    """After a replica has acknowledged or returned a value, it always holds that
+    value or a newer one."""
     latest: Dict[Tuple[int, bytes], List[Answer]] = {}  # stamps that rise
     for one in answers(c.frames):
         former = latest.setdefault((one.reply.frm, one.key), [])

@@ -126,8 +126,8 @@ def one_update(c: Any) -> Optional[Breach]:
            "it accepted. It must set the held field only to an update that "
            "all members have acknowledged.")
 def rising(c: Any) -> Optional[Breach]:
-    """An update's number is higher than that of its sender's previous update,
-    and all members have the update whose number is in the held field."""
+    """Each update has a higher number than its sender's previous update. Its
+    held field names an update that all members already have."""
     calls: Dict[Tuple[int, int], Tuple[Member, Tuple[int, int]]] = {}
     latest: Dict[Member, Tuple[int, int]] = {}    # view and number
     for frame in c.frames:
