@@ -9,7 +9,7 @@ import shutil
 from conclave.course import course_file, discover, syllabus
 from classroom import cli
 from classroom.grading import grading
-from classroom.marks import doubts, lab_doubts
+from classroom.marks import doubts, lab_doubts, omitted_keys
 from classroom.results import store
 from instant_class import InstantClass
 from packing import course, publishing
@@ -119,6 +119,15 @@ class Grading(WithDeadlines):
                 self.assertEqual(bool(found), bool(cause), found)
                 self.assertIn(cause, "".join(found))
 
+    def test_an_excuse_for_missing_work_at_one_deadline_is_a_warning(self):
+        for first, count in ("", 1), ("missing = 0", 0):
+            path = self.write("course.ini", (
+                f"[course]\nmissing = 0\n[lab election.a]\n{FIRST}{first}\n"
+                f"[lab election]\n{LAST}missing = EX\n"))
+            plan = course_file.read(path, ROOT)
+            found = omitted_keys.warnings(plan, plan.sections["election.a"])
+            self.assertEqual(len(list(found)), count, first)
+
     def test_the_deadline_and_the_options_reach_each_students_grade(self):
         """The class's command starts a child, which starts grader/grade."""
         plan = self.course(BOTH)
@@ -195,9 +204,10 @@ class Planning(WithDeadlines):
         self.assertEqual(doubts.about_course(plan), [])
 
     def test_a_test_that_only_the_last_deadline_drops_gets_a_warning(self):
-        for drop, count in ("one_vote_*", 1), ("A", 0):
-            plan, _ = self.course(f"{BOTH}drop = {drop}").select(["2.a"])
-            graded = syllabus.apply(plan, self.courses)[-1:]
+        for line, count in (("drop = one_vote_*", 1), ("drop = A", 0),
+                            ("drop_hidden = drawn_ballots", 1)):
+            plan, _ = self.course(BOTH + line).select(["2.a"])
+            graded = course.graded(ROOT, plan, self.courses)[-1:]
             self.assertEqual(
                 len(lab_doubts.warnings(plan, self.courses, graded, [])),
                 count)

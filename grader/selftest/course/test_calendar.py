@@ -15,6 +15,7 @@ from classroom.marks import lateness
 from classroom.results.store import Graded
 from conclave.course import (course_file, discover, kit, official, schedule,
                              tasks)
+from conclave.hunting import pack
 from conclave.learn import route
 from conclave.submissions import hand_in
 from packing import __main__ as packing
@@ -160,6 +161,20 @@ class Packages(WithCalendar):
         lab = taught / page.parent
         self.assertEqual([hint for task in tasks.of_lab(lab)
                           for hint in tasks.hints(lab, task)], [])
+
+    def test_the_options_add_lab_12_and_untracked_files(self):
+        self.plan()
+        new = "docs/demo.md"
+        known = set(tracked(ROOT)) - {new}
+        with mock.patch.object(files, "tracked", lambda _: set(known)), \
+                mock.patch.object(files, "untracked", return_value=[new]), \
+                mock.patch.object(pack, "to_hand_out", return_value=b""), \
+                contextlib.redirect_stdout(io.StringIO()):
+            status = packing.main(["handout", "--out", str(self.folder),
+                                   "--labs", "2", "--hunt", "--untracked"])
+        self.assertEqual(status, 0)
+        for name in new, "labs/12-hunt/README.md":
+            self.assertTrue(list(self.folder.glob(f"conclave-*/{name}")), name)
 
     def test_an_untracked_lab_is_left_out_or_explained(self):
         known = {name for name in tracked(ROOT) if "7-register" not in name}

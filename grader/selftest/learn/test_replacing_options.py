@@ -3,7 +3,10 @@
 import re
 import unittest
 
+from conclave.course.course_file import CourseFile
+from conclave.learn.progress import Progress
 from learner import Screen, Workspace
+from paths import ROOT
 from shared_objects import share_objects
 
 SLOW = 10
@@ -35,6 +38,13 @@ class Replacing(unittest.TestCase):
         self.assertIn("my_own_idea", self.learn("--changes", number))
         self.learn("--restore", number)
         self.assertEqual(self.mine.read_text(), MINE)
+
+    def test_the_guidance_option_lasts_and_replaces_nothing(self):
+        for level in "guided", "goals":
+            self.learn("--guidance", level, "--checkpoints")
+            progress = Progress(ROOT, self.work.home / "labs", CourseFile())
+            self.assertEqual(progress.level(progress.steps[0]), level)
+            self.assertEqual(self.mine.read_text(), MINE)
 
     def test_the_key_b_replaces_lower_labs_only_after_a_yes(self):
         screen = Screen(self, self.work, ["grader/learn", "election/2"])
