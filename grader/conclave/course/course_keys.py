@@ -144,7 +144,7 @@ class LateKeys:
     most_percent: float = key(PERCENT, 100.0, STUDENTS, "The maximum penalty")
     closed_after_days: float = key(
         NUMBER, math.inf, STUDENTS,
-        "Work that is more days late than this scores 0; `0` forbids late work")
+        "Work that is later than this scores 0; `0` forbids late work")
     free_days: float = key(
         NUMBER, 0.0, STUDENTS,
         "Slip days per student and term. Those used at earlier deadlines "

@@ -33,6 +33,15 @@ class Sample(unittest.TestCase):
     def test_seeded_bugs_are_caught(self):
         self.check(planted.Bug, BUGS, "bugs are caught")
 
+    def test_safety_tests_can_keep_all_of_their_seeds(self):
+        """Only the second seed of any_damage finds this bug."""
+        command = [sys.executable, "grader/grade", "--bug", "search-gives-up",
+                   "--no-prices", "--world=sim", "--seed=1", "--seeds=1"]
+        for options, status in ([], 1), (["--all-safety-seeds"], 0):
+            done = subprocess.run([*command, *options], cwd=ROOT, text=True,
+                                  capture_output=True)
+            self.assertEqual(done.returncode, status, done.stdout)
+
     def test_correct_variants_get_full_points(self):
         self.check(planted.Design, VARIANTS, "correct variants",
                    "--seeds", "25%")
