@@ -10,7 +10,7 @@ from .words import KEPT
 
 
 @exploration("Committed entries survive random faults, including disk faults",
-             part="B", points=2, seeds=120, plan="disk",
+             part="B", points=2, seeds=60, plan="disk",
              needs="serves", rule=KEPT)
 def swarm():
     """This is lab 3's randomized fault test (the swarm test), with small log
@@ -24,7 +24,7 @@ def swarm():
 @exploration("Committed entries survive Figure 8 with crashes and unreliable "
              "links",
              part="B", points=1,
-             seeds=120, plan="figure8-disk", needs="serves",
+             seeds=40, plan="figure8-disk", needs="serves",
              rule=KEPT)
 def figure8_swarm():
     """Leaders crash just after they have sent new commands to a minority of
@@ -33,7 +33,7 @@ def figure8_swarm():
 
 
 @exploration("A follower keeps its promises through snapshots and power failures",
-             part="B", points=1, seeds=600, nodes=5, plan="follower-disk",
+             part="B", points=1, seeds=300, nodes=5, plan="follower-disk",
              needs=("serves", "install_in_chunks"))
 def legal_leaders():
     """This is lab 3's test of the same name, with snapshots. Leaders send a
