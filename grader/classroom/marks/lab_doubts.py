@@ -107,7 +107,8 @@ def _overridden_points(plan: CourseFile, defined: Course, graded: Course
     if not plan.kit:
         return
     shipped = dict(line.split() for line in releases.read(
-        ROOT / "solution" / "released", kit.number(ROOT), "points"))
+        ROOT / "solution" / "released", kit.number(ROOT), "points",
+        releases.points_base(ROOT)))
     for test in defined.tests:
         name = discover.test_id(defined.lab, test)
         counted = graded.find(test.name)
