@@ -113,6 +113,14 @@ async def chunks_in_order(c: Cluster) -> None:
     """Chunks arrive early, twice, empty, from an old leader, and two at
     once."""
     two, three = await sit(c, 2, 3)
+    await two.append(5)
+    await three.install(4, 40, 1, _STATE[:50], 0, False)
+    await c.disk.set(1, through=1)  # shows what is not durable yet
+    files = (await c.disk.image(1)).values()
+    c.check(all(_STATE[:50] not in data for data in files), node=1,
+            expected="a chunk with an old term is not stored",
+            observed="a file holds its bytes")
+    await c.disk.set(1, through=0)
     expect = functools.partial(_expect, c, two, 5, 40)
     await expect(50, 0, "the first chunk is missing")
     await expect(0, 50, "the chunk is the first one")
