@@ -204,7 +204,7 @@ class Planted(unittest.TestCase):
         lines = []
         catches = hunt.Hunt(ROOT, self.courses, argparse.Namespace(
             bug="some", seed=7, first_seeds=3, jobs=2, world="sim", seeds=None,
-            all_safety_seeds=False, processes=False, no_prices=True),
+            processes=False, no_prices=True),
             argparse.Namespace(line=lines.append)).run(chosen)
         self.assertEqual(sorted(one.bug.name for one in catches),
                          ["length-believed", "table-grows"])

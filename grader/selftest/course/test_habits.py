@@ -61,8 +61,7 @@ class QuietHunt(hunt.Hunt):
 @functools.lru_cache(maxsize=None)
 def price(lab, *habits):
     options = argparse.Namespace(seed=1, first_seeds=1, jobs=1, world="sim",
-                                 seeds=0.03, all_safety_seeds=False,
-                                 processes=False)
+                                 seeds=0.03, processes=False)
     catch, = QuietHunt(ROOT, discover.load_all(ROOT / "labs"), options,
                        Report(io.StringIO())).run([solution_with(lab, habits)])
     assert not catch.troubles, catch.troubles
