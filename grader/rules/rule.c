@@ -90,8 +90,8 @@ static const struct rule elections[] = {
      "refuse every RequestVote, from any node and for any term. A restart does "
      "not end the promise."},
     {"released",
-     "a voter adopts a candidate's higher term unless it has recently heard "
-     "from the leader",
+     "a voter adopts a candidate's higher term unless its promise is still "
+     "active",
      "labs/6-lease/README.md, Part A, Task 1",
      "A voter's promise lasts for election_min_ms after the voter last heard "
      "from the leader. A leader's own promise lasts as long as its lease. The "

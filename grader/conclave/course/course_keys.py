@@ -107,7 +107,8 @@ class CourseKeys(SharedKeys):
         choice("time", "visible", "after_due_date", "after_published"),
         "visible", STAFF,
         "When [autograders](handing-out.md#platforms) show the results of "
-        "hidden tests: `visible`, `after_due_date` or `after_published`")
+        "hidden tests, and a total that includes them: `visible`, "
+        "`after_due_date` or `after_published`")
     kit: Optional[str] = key(
         TEXT, None, STUDENTS,
         "An earlier kit, such as `1.2`, whose tests and seeds all grades use")
@@ -136,7 +137,8 @@ class LateKeys:
     """In [late], in [lab NAME], which overrides [late], and in late.json."""
 
     grace_minutes: float = key(
-        NUMBER, 0.0, STUDENTS, "How late work may be without a penalty")
+        NUMBER, 0.0, STUDENTS,
+        "For this many minutes after the deadline, there is no penalty")
     percent_a_day: float = key(
         PERCENT, 0.0, STUDENTS,
         "The daily [penalty](instructor.md#late-penalties-and-extensions), as "
@@ -144,7 +146,8 @@ class LateKeys:
     most_percent: float = key(PERCENT, 100.0, STUDENTS, "The maximum penalty")
     closed_after_days: float = key(
         NUMBER, math.inf, STUDENTS,
-        "Work that is later than this scores 0; `0` forbids late work")
+        "After this many late days, a submission scores 0; `0` forbids late "
+        "work")
     free_days: float = key(
         NUMBER, 0.0, STUDENTS,
         "Slip days per student and term. Those used at earlier deadlines "
