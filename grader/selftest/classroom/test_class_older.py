@@ -189,6 +189,9 @@ class Older(Results):
     def test_kit_1_10(self):
         self.check_term("4a2b07ea")
 
+    def test_kit_1_11(self):
+        self.check_term("ace6937f")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 
