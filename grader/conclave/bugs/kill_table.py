@@ -142,8 +142,15 @@ def _also(catch: Catch) -> str:
 
 def cost(trials: Sequence[Trial], results: Sequence[TestResult],
          safety_percent: int = 0) -> int:
-    """The points that a student would lose. Every test has a result here, but a
-    grade does not run a test whose prerequisite has failed."""
+    """The points that a student would lose."""
+    score = score_of(trials, results, safety_percent)
+    return int(score.max_score - score.score)
+
+
+def score_of(trials: Sequence[Trial], results: Sequence[TestResult],
+             safety_percent: int) -> scoring.Score:
+    """Every test has a result here, but a grade does not run a test whose
+    prerequisite has failed."""
     outcomes = {result.name: scoring.outcome_of(result.as_json()) for result in results}
     for trial in trials:  # what is needed comes first
         lab = trial.name.split("/")[0]
@@ -151,5 +158,4 @@ def cost(trials: Sequence[Trial], results: Sequence[TestResult],
         if any(outcome and outcome.has_failed for outcome in needed):
             outcomes[trial.name] = outcomes[trial.name]._replace(
                 status=FAILED, held=False, earned=0, violated="", safety=trial.spec.safety)
-    score = scoring.score(outcomes.values(), safety_percent)
-    return int(score.max_score - score.score)
+    return scoring.score(outcomes.values(), safety_percent)

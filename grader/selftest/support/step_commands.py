@@ -7,6 +7,8 @@
   guess     proposes a step for each seeded bug that has none
   mutate    plants bugs and mistakes at their steps, beside a control
   variants  runs the checks without points on the correct variants
+  unsafe    checks that each unsafe seeded bug loses the share for safety, in the
+            solution that has only the required steps, or the steps up to STEPS
 
 Verdicts are kept in the build directory, so an interrupted run resumes. After
 a change outside the lab's solution and tests, use --fresh.
@@ -26,6 +28,7 @@ import tempfile
 from typing import Iterator, List, Optional, Sequence
 
 import step_mutants
+import unsafe_bugs
 from authoring.c_edits import BadEdit
 from conclave.bugs import planted
 from conclave.command import names
@@ -207,6 +210,16 @@ class Commands:
             else:
                 _say(f"{path.stem} passes {len(required)} checks")
 
+    def unsafe(self) -> Iterator[str]:
+        last = self._steps[-1].label if self._options.steps else ""
+        return unsafe_bugs.check(self._cuts, last, self._options)
+
+
+def _positive(text: str) -> int:
+    if not text.isdecimal() or not int(text):
+        raise argparse.ArgumentTypeError(f"'{text}' is not a positive whole number")
+    return int(text)
+
 
 def main(args: Optional[Sequence[str]] = None) -> int:
     parser = argparse.ArgumentParser(
@@ -225,6 +238,10 @@ def main(args: Optional[Sequence[str]] = None) -> int:
     add("--record", action="store_true",
         help="write 'Step' (guess) or 'Revealed by' (mutate) into the patches")
     add("--seeds", metavar="N", help="of each randomized test")
+    add("--secrets", metavar="N", type=_positive, default=10,
+        help="unsafe: the number of course secrets (default: 10)")
+    add("--submission", metavar="DIR", type=pathlib.Path,
+        help="unsafe: plant the bugs in the labs in DIR")
     add("--fresh", action="store_true", help="forget the kept verdicts")
     options, status = parser.parse_args(args), 0
     try:

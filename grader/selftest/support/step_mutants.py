@@ -38,12 +38,7 @@ class Mutant(NamedTuple):
             except BadEdit:
                 if label == self.step or not self.bug:
                     raise
-        for change in self.bug.changes:
-            name = pathlib.PurePath(change.path).name
-            source = cuts.sources[name]
-            files[name] = change.apply(source) if files[name] == source else \
-                c_edits.transplant(source, change.apply(source), files[name])
-        return files
+        return with_diff(self.bug, cuts, files)
 
     def caught_by(self, checker: Checker, label: str, earlier: bool = True
                   ) -> str:
@@ -76,6 +71,19 @@ class Mutant(NamedTuple):
         text = re.sub(rf"(?m)^{key}:.*\n", "", path.read_text())
         path.write_text(re.sub(r"(?m)^(?=diff --git |--- )",
                                f"{key}: {value}\n" if value else "", text, 1))
+
+
+def with_diff(bug: planted.Bug, cuts: Tasks, files: Files) -> Files:
+    """Carries a bug's diff over to other code of its lab. Raises BadEdit."""
+    files = dict(files)
+    for change in bug.changes:
+        name = pathlib.PurePath(change.path).name
+        source = cuts.sources[name]
+        if name not in files:
+            raise BadEdit(f"there is no {name}")
+        files[name] = change.apply(source) if files[name] == source else \
+            c_edits.transplant(source, change.apply(source), files[name])
+    return files
 
 
 def seeded(cuts: Tasks) -> List[Mutant]:
