@@ -1,21 +1,28 @@
-"""Lists the tests and points that differ between two kits."""
+"""Lists the tests, parts and points that differ between two kits."""
 
 from __future__ import annotations
 
 import pathlib
-from typing import Dict, List, Sequence
+from collections import Counter
+from typing import Dict, List, NamedTuple, Optional, Sequence
 
 from conclave.course import discover, kit, releases, safety, scoring
 from conclave.course.discover import Course
-from conclave.course.spec import SAFETY_SINCE
+from conclave.course.spec import SAFETY_SINCE, kit_order
 
 from .tracked import Trouble
 
 
+class _Entry(NamedTuple):
+    part: str
+    points: int
+
+
 def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
                 new: str) -> List[str]:
-    """One line per changed test, under its lab's totals. Raises Trouble."""
-    before, after = (_points(root, courses, one) for one in (old, new))
+    """One line per changed part and test, under its lab's totals. Raises
+    Trouble."""
+    before, after = (_tests(root, courses, one) for one in (old, new))
     successors = _table(
         (root / "handout" / "older" / "successors").read_text().splitlines())
     lines = []
@@ -26,18 +33,12 @@ def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
             was, now = before.get(name), after.get(name)
             if not name.startswith(prefix) or was == now:
                 continue
-            if now is None:
-                change = f"removed (was {was})" + (
-                    f", replaced by {successors[name]}"
-                    if prefix + successors.get(name, "") in after else "")
-            else:
-                change = f"added ({now})" if was is None else f"{was} -> {now}"
+            change = _change(was, now)
+            if now is None and prefix + successors.get(name, "") in after:
+                change += f", replaced by {successors[name]}"
             changes.append(f"  {name:<40} {change}")
-        totals = [sum(points for name, points in one.items()
-                      if name.startswith(prefix)) for one in (before, after)]
         if changes:
-            lines += [f"{course.lab.title}: {totals[0]} -> {totals[1]} points",
-                      *changes]
+            lines += _totals(course, before, after) + changes
     lines = lines or [f"Kits {old} and {new} have the same tests and points."]
     if safety.is_in_kit(old) != safety.is_in_kit(new):
         lines += safety_lines(courses)
@@ -54,19 +55,73 @@ def safety_lines(courses: Sequence[Course]) -> List[str]:
             for percent, numbers in labs.items()]
 
 
-def _points(root: pathlib.Path, courses: Sequence[Course], version: str
-            ) -> Dict[str, int]:
+def _change(was: Optional[_Entry], now: Optional[_Entry]) -> str:
+    if was is None:
+        assert now is not None
+        return f"added ({now.points})"
+    if now is None:
+        return f"removed (was {was.points})"
+    changes = []
+    if was.points != now.points:
+        changes.append(f"{was.points} -> {now.points}")
+    if was.part != now.part:
+        changes.append(f"moved from part {was.part} to {now.part}"
+                       + ("" if changes else f" ({now.points})"))
+    return ", ".join(changes)
+
+
+def _totals(course: Course, before: Dict[str, _Entry], after: Dict[str, _Entry]
+            ) -> List[str]:
+    """The lab's points, and those of each part whose total differs."""
+    old: Counter[str] = Counter()
+    new: Counter[str] = Counter()
+    for parts, tests in (old, before), (new, after):
+        for name, test in tests.items():
+            if name.startswith(f"{course.lab.name}/"):
+                parts[test.part] += test.points
+    lines = [f"{course.lab.title}: {sum(old.values())} -> "
+             f"{sum(new.values())} points"]
+    for part in dict.fromkeys([*course.lab.parts, *old, *new]):
+        if old[part] != new[part]:
+            lines.append(f"  {'part ' + part:<40} {old[part]} -> {new[part]}")
+    return lines
+
+
+def _tests(root: pathlib.Path, courses: Sequence[Course], version: str
+           ) -> Dict[str, _Entry]:
     number = version.partition("+")[0]
+    tests = {}
     if number == kit.number(root):
-        return {discover.test_id(course.lab, test): test.points
-                for course in courses for test in course.tests}
+        for course in courses:
+            for test in course.tests:
+                tests[discover.test_id(course.lab, test)] = _Entry(
+                    test.part, test.points)
+        return tests
     older = root / "handout" / "older"
     released = releases.kits(older, "tests")
     if number not in released:
         raise Trouble(f"unknown kit '{version}'; use one of: "
                       + ", ".join([*released, kit.number(root)]))
-    return {name: int(points) for name, points in
-            _table(releases.read(older, number, "tests")).items()}
+    parts = _parts(older, number)
+    for name, points in _table(releases.read(older, number, "tests")).items():
+        tests[name] = _Entry(parts[name], int(points))
+    return tests
+
+
+def _parts(older: pathlib.Path, number: str) -> Dict[str, str]:
+    """Each test's part. A kit without that list is graded with the parts of
+    the first kit that has one."""
+    listed = next(later for later in releases.kits(older, "order")
+                  if kit_order(later) >= kit_order(number))
+    parts: Dict[str, str] = {}
+    for line in releases.read(older, listed, "order"):
+        label, *names = line.split()
+        lab, _, part = label.partition("/")
+        parts.update((f"{lab}/{name}", part) for name in names)
+    successors = _table((older / "successors").read_text().splitlines())
+    for name, successor in successors.items():
+        parts.setdefault(name, parts[f"{name.partition('/')[0]}/{successor}"])
+    return parts
 
 
 def _table(lines: Sequence[str]) -> Dict[str, str]:

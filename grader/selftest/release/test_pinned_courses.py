@@ -16,7 +16,7 @@ import unittest
 
 from classroom.marks import lab_doubts
 from conclave.course import course_file, discover
-from packing import course
+from packing import course, files
 from paths import ROOT
 from previous_kit import WITH_COURSE_FILES, released_tree
 
@@ -117,3 +117,26 @@ class Pinned(unittest.TestCase):
         self.assertEqual(
             self.today(text + "points = every_term: 4")["election"],
             {**plain, "every_term": ("B", 4)})
+
+    def test_a_comparison_lists_moved_tests_and_the_courses_maximum(self):
+        self.path.write_text("[lab rpc]\nparts = warmup A\n")
+        text = subprocess.check_output(
+            ["make", "-s", "compare-kits", "KIT=1.10 1.11"], text=True,
+            cwd=ROOT, env={**os.environ, "CONCLAVE_COURSE": str(self.path)})
+        for line in ("rpc/interceptors +moved from part B to A",
+                     "part warmup +10 -> 4", r"\[lab rpc\] +58 -> 54"):
+            self.assertRegex(text, line)
+
+    def test_an_assignment_names_the_points_beyond_its_required_steps(self):
+        self.path.write_text("[course]\nkit = 1.10\n")
+        package = files.package(ROOT, self.courses, last=4, is_local=True,
+                                plan=course_file.read(self.path, ROOT))
+        text = package["labs/3-replication/README.md"].content.decode()
+        self.assertIn("They give no points", text)
+        self.assertNotIn("this course grades", text)
+        text = package["labs/4-persistence/README.md"].content.decode()
+        self.assertNotIn("They give no points", text)
+        self.assertRegex(
+            text.partition("\n## ")[0],
+            r"12b \(1 point\)\n.*15b \(2 points\)\n.*`equal_snapshots`")
+        self.assertRegex(text, r"15b\)\n\n.*this step gives 2 points")

@@ -1,0 +1,68 @@
+"""Tells students about points that an assignment's required steps do not earn.
+
+A course that keeps an earlier kit's tests hands out today's assignments. Some
+of those tests now check optional steps, and others belong to no step.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import Dict, List
+
+from conclave.course import syllabus, tasks
+from conclave.course.discover import Course
+
+from .assignments import literal
+
+_SECTION = re.compile(r"^(?=## )", re.M)
+_NO_POINTS = re.compile(r"They\s+give\s+no\s+points\.")
+
+
+def announce(text: str, directory: pathlib.Path, original: Course,
+             graded: Course) -> str:
+    """Edits the assignment of the lab in `directory`. `original` has today's
+    tests, and `graded` has the course's."""
+    points: Dict[str, int] = {}
+    for step in tasks.of_lab(directory):
+        tests = tasks.tests_of(directory, step, graded.tests)
+        if step.optional and any(test.points for test in tests):
+            points[step.label] = sum(test.points for test in tests)
+    sections = [_with_points(section, points)
+                for section in _SECTION.split(text)]
+    items = [f"the optional step {graded.lab.name}/{label} ({_count(number)})"
+             for label, number in points.items()]
+    items += _removed_tests(original, graded)
+    if items:
+        sections[0] += ("**In addition to the required steps, this course "
+                        "grades:**\n\n")
+        sections[0] += "".join(f"- {item}\n" for item in items) + "\n"
+    return "".join(sections)
+
+
+def _with_points(section: str, points: Dict[str, int]) -> str:
+    def heading(found: re.Match[str]) -> str:
+        if found["label"] not in points:
+            return found[0]
+        return (f"{found[0]}\n\n**In this course, this step gives "
+                f"{_count(points[found['label']])}.**\n"
+                "It may build on the optional steps before it.")
+
+    edited = tasks.STEP_HEADING.sub(heading, section)
+    if edited == section:
+        return section
+    return _NO_POINTS.sub("Some of them give points in this course.", edited)
+
+
+def _removed_tests(original: Course, graded: Course) -> List[str]:
+    checks = {check.name for check in original.lab.checks}
+    removed = syllabus.removed(
+        [test.name for test in graded.tests if test.name not in checks],
+        original)
+    return [f"the test `{test.name}` ({_count(test.points)}): "
+            f"{literal(test.title)}"
+            for test in graded.tests if test.points and test.name in removed]
+
+
+def _count(points: int) -> str:
+    return "1 point" if points == 1 else f"{points} points"
