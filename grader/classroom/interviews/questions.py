@@ -1,6 +1,6 @@
 """Turns a change into a question with a key. The proof that the change does
 harm is a witness from solution/quiz/, or a test that it fails. A key states
-only what that run showed."""
+only what that witness or test is about, and what its run showed."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ from ..grading.grading import ROOT
 
 CONTEXT_LINES = 12  # of code before the change, and after it
 MAX_PER_FUNCTION = 2
-_MAX_STEPS = 10  # of a test, in a key
 KEYS_FILE = pathlib.Path(__file__).with_name("keys.txt")
 _TOPIC = re.compile(
     r"term|commit|vote|sync|durable|match|leader|version|expir|session|"
@@ -89,6 +88,10 @@ class Question:
     end: int = 0    # the last changed line, if the change spans several
     task: str = ""  # of a witness: where to start, and which harm to cause
 
+    def replaces(self, number: int) -> bool:
+        """Whether the change covers this line of the file."""
+        return self.line <= number <= max(self.line, self.end)
+
 
 class Author:
     """Writes the questions about one lab of one student."""
@@ -103,7 +106,8 @@ class Author:
         near = [one.line for one in asked
                 if (one.file, one.function) == (mutant.file, mutant.function)]
         return len(near) >= MAX_PER_FUNCTION or any(
-            abs(line - mutant.line) < 2 for line in near) or any(
+            self._are_adjacent(mutant.file, line, mutant.line)
+            for line in near) or any(
             self._line(one.file, one.line) == self._line(mutant.file,
                                                          mutant.line)
             for one in asked)
@@ -119,16 +123,13 @@ class Author:
     def question(self, mutant: Mutant, key: Key, failure: TestResult
                  ) -> Question:
         """The unchanged code passes the test that gave `failure`."""
-        steps = failure.story[-_MAX_STEPS:]
-        if len(steps) < len(failure.story):
-            steps.insert(0, "(The earlier steps are left out.)")
         return Question(
             mutant.file, mutant.function, mutant.line, mutant.new,
             self._excerpt(mutant), failure.name, {
+                "purpose (1 point)": [failure.title],
+                "rule": [failure.rule],
                 "expected": [failure.expected],
                 "answer": [f"With the change: {failure.observed}"],
-                "example": steps,
-                "messages": failure.evidence.messages[-_MAX_STEPS:],
                 "test": [f"{failure.name}, which the unchanged code passes"]},
             key.rule, mutant.end)
 
@@ -147,7 +148,11 @@ class Author:
             f"{witness.goal[0].lower()}{witness.goal[1:]}")
 
     def _line(self, file: str, number: int) -> str:
-        return mutants.squeezed(self.written[file].split("\n")[number - 1])
+        return mutants.squeezed(self._code[file][number - 1])
+
+    def _are_adjacent(self, file: str, *numbers: int) -> bool:
+        """Whether only comments and blank lines are between two lines."""
+        return not any(self._code[file][min(numbers):max(numbers) - 1])
 
     def _excerpt(self, mutant: Mutant) -> List[Any]:
         """The function's head, and its lines around the change."""

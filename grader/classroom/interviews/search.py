@@ -152,7 +152,7 @@ class _Lab:
         self.trials = {one.name: one for one in self.grading.trials}
         self.witnesses = [one for one in witnesses()
                           if one.lab == self.lab.name]
-        random.Random(seed).shuffle(self.witnesses)
+        random.Random(seed + self.lab.name).shuffle(self.witnesses)
         # Each build replaces the trials' node, so a witness gets a copy.
         self.unchanged = [dataclasses.replace(
             one, guests=(), binary=shutil.copy2(one.binary, run / "own.so"))
@@ -207,6 +207,8 @@ class _Lab:
             key = next((key for key, test in keys if test == failure.name),
                        None)
             if key is not None and key.rule not in asked:
+                failure.amend(
+                    rule=failure.rule or self.trials[failure.name].spec.rule)
                 found.questions.append(
                     self.author.question(mutant, key, failure))
 

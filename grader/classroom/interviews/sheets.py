@@ -14,7 +14,7 @@ import itertools
 import pathlib
 import shutil
 import urllib.parse
-from typing import Dict, List, Mapping, Sequence
+from typing import Dict, List, Mapping, Sequence, Tuple
 
 from conclave.reports.explanation import printable
 
@@ -45,14 +45,15 @@ _KINDS = {
 _QUIZ_QUESTIONS = 3
 _QUIZ_CONTEXT = 5  # lines of code before the change, and after it
 _QUIZ = (f"You have 15 minutes; the quiz has {POINTS} points. Each question "
-         "shows your own code, without its comments, and changes it from "
-         "<del>&minus;</del> to <ins>+</ins>. An event is a timeout, a "
+         "shows your own code, without its comments, and with a bug in the "
+         "line that is marked <ins>!</ins>. An event is a timeout, a "
          "client's request, a message that arrives, a crash or a restart. "
          "Messages and disk writes may be delayed for any time.")
 _QUIZ_KEY = ("Give 1 point for a true description of the first function. "
-             "Give each question 1 point for what the line is for, and 2 for "
-             "events that go wrong without it, or 1 if a needed event is "
-             "missing. Accept any correct scenario.")
+             "Students see only the line marked <ins>+</ins>. Give each "
+             "question 1 point for a repair that serves the line's purpose, "
+             "and 2 for events that go wrong without the repair, or 1 if a "
+             "needed event is missing. Accept any correct repair or scenario.")
 
 
 def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
@@ -114,7 +115,10 @@ def _index(rows: Sequence[Graded], saved: Mapping[str, Saved],
         page = f"{urllib.parse.quote(one.student)}.html"
         counts = ", ".join(f"{len(found.questions)} about {name}"
                            for name, found in saved[one.student].labs.items())
+        topics = ", ".join(question.rule for _, question
+                           in _quiz_questions(saved[one.student]))
         lines.append(f"<tr><td>{_e(label(one))}</td><td>{counts}</td>"
+                     f"<td>quiz: {_e(topics)}</td>"
                      f'<td><a href="questions/{page}">questions</a></td>'
                      f'<td><a href="keys/{page}">key</a></td></tr>')
     return "\n".join(lines) + "</table>\n"
@@ -129,60 +133,79 @@ def _sheet(row: Graded, saved: Saved, kind: str) -> str:
     for number, (lab, one) in enumerate(questions, 1):
         if kind == "keys" and number > 1 and lab != questions[number - 2][0]:
             parts.append(f"</article>{head}")  # a page per lab
-        parts.append(_section(row, number, lab, one, kind == "keys", (
-            f'<p class="ask">{_e(one.task or "What can go wrong?")}</p>')))
+        body = _key(one) if kind == "keys" else (
+            _code(one, len(one.code))
+            + f'<p class="ask">{_e(one.task or "What can go wrong?")}</p>')
+        parts.append(_section(row, number, lab, one, body))
     return "\n".join(parts) + "</article>\n"
 
 
-def _quiz(row: Graded, saved: Saved, is_key: bool) -> str:
+def _quiz_questions(saved: Saved) -> List[Tuple[str, Question]]:
     """The questions with a witness come first, from each lab in turn."""
-    questions = sorted((one for turn in itertools.zip_longest(*(
+    return sorted((one for turn in itertools.zip_longest(*(
         [(lab, question) for question in found.questions]
         for lab, found in saved.labs.items())) for one in turn if one),
         key=lambda one: not one[1].task)[:_QUIZ_QUESTIONS]
+
+
+def _quiz(row: Graded, saved: Saved, is_key: bool) -> str:
+    questions = _quiz_questions(saved)
     parts = [f'<article class="{"keys" if is_key else "quiz"}"><h1>Quiz'
              f'{" key (staff only)" if is_key else ""}: {_e(label(row))}</h1>'
              f"<p>{_QUIZ_KEY if is_key else _QUIZ}</p>"]
     for number, (lab, one) in enumerate(questions, 1):
-        task = one.task or "List events in which the changed code misbehaves."
+        task = one.task or "List events in which this code misbehaves."
         asks = (([f"What does {one.function} do? (1 point)"]
                  if number == 1 else [])
-                + ["What is the changed line for? (1 point)",
-                   f"{task} (2 points)"])
-        parts.append(_section(row, number, lab, one, is_key, "".join(
-            f'<p class="write">{_e(ask)}</p>' for ask in asks), _QUIZ_CONTEXT))
+                + ["Repair the marked line. (1 point)",
+                   f"Now assume that it is not repaired. {task} (2 points)"])
+        hidden = [other for other_lab, other in questions
+                  if (other_lab, other.file) == (lab, one.file)]
+        body = _key(one) if is_key else (
+            _code(one, _QUIZ_CONTEXT, hidden)
+            + "".join(f'<p class="write">{_e(ask)}</p>' for ask in asks))
+        parts.append(_section(row, number, lab, one, body))
     return "\n".join(parts) + "</article>\n"
 
 
 def _section(row: Graded, number: int, lab: str, question: Question,
-             is_key: bool, ask: str, context: int = 99) -> str:
+             body: str) -> str:
     """A printed page can start with any section, so each has the name."""
     return (f'<section><h2><small class="name">{_e(label(row))}</small>'
             f"{number}. {_e(question.function)} <small>{lab}, "
-            f"{_e(question.file)}:{question.line}</small></h2>"
-            + _code(question, 0 if is_key else context)
-            + (_answer({"question": [question.task], **question.answer})
-               if is_key else ask) + "</section>")
+            f"{_e(question.file)}:{question.line}</small></h2>{body}</section>")
 
 
-def _code(question: Question, context: int) -> str:
-    """The change, with up to `context` lines on each side."""
-    end = max(question.line, question.end)
+def _key(question: Question) -> str:
+    return _code(question, 0) + _answer(
+        {"question": [question.task], **question.answer})
+
+
+def _code(question: Question, context: int, hidden: Sequence[Question] = ()
+          ) -> str:
+    """The change, with up to `context` lines on each side. The original lines
+    of the `hidden` questions are left out, because they are the answers."""
     rows = [(number, code.rstrip().expandtabs(4))
             for number, code, _ in question.code if code.strip()]
     changed = [at for at, (number, _) in enumerate(rows)
-               if question.line <= number <= end]
+               if question.replaces(number)]
+    sign = "!" if hidden else "+"
     lines = []
     for at, (number, text) in enumerate(rows):
         if at in changed:
-            lines.append(f"<del>{number:>5} &minus; {_e(text)}</del>")
+            if not hidden:
+                lines.append(f"<del>{number:>5} &minus; {_e(text)}</del>")
         elif changed[0] - context <= at <= changed[-1] + context:
+            if any(other.replaces(number) for other in hidden):
+                text = "(see another question)"
             lines.append(f"<span>{number or '':>5}   {_e(text)}</span>")
         if at == changed[-1]:
             new = list(map(_e, question.new.expandtabs(4).split("\n")))
             if not question.new.strip("; \t"):
-                new = [text[:-len(text.lstrip())] + "<i>(removed)</i>"]
-            lines += [f"<ins>{question.line:>5} + {one}</ins>" for one in new]
+                new = [text[:-len(text.lstrip())] + (
+                    "<i>(missing)</i>" if hidden else "<i>(removed)</i>")]
+            lines += [f"<ins>{question.line:>5} {sign} {one}</ins>"
+                      for one in new]
     return f"<pre>{''.join(lines)}</pre>"
 
 

@@ -1,6 +1,8 @@
 """Checks the changes that interviews try, and the pages that show them."""
 
+import html
 import random
+import re
 import unittest
 
 from class_results import Results, one_lab, one_test
@@ -99,12 +101,29 @@ class Keys(unittest.TestCase):
         author = questions.Author({"a.c": CODE})
         failure = results.TestResult(
             "a/b", "Votes once", "", "", "own", 1, 1, "", expected="a vote",
-            observed="no vote", story=["1. Node 2 asks."])
+            observed="no vote", story=["1. Node 2 asks."], rule="Figure 2")
         for key in questions.read_keys():
             self.assertEqual(author.question(sync, key, failure).answer, {
+                "purpose (1 point)": ["Votes once"], "rule": ["Figure 2"],
                 "expected": ["a vote"], "answer": ["With the change: no vote"],
-                "example": ["1. Node 2 asks."], "messages": [],
                 "test": ["a/b, which the unchanged code passes"]})
+
+    def test_a_question_states_the_configuration_that_its_key_needs(self):
+        premises = {"append_max_bytes 1": "carries at most one entry"}
+        for witness in questions.witnesses():
+            for setting in re.findall("(?m)^config (.*)", witness.story):
+                self.assertIn(premises[setting], witness.opening)
+
+    def test_comments_do_not_decide_which_questions_are_alike(self):
+        def alike(text):
+            author = questions.Author({"a.c": text})
+            return [author.repeats(first, [second])
+                    for first in changes(text) for second in changes(text)]
+
+        plain = CODE.replace("given_call(a)", "raft.vote = 1")
+        commented = plain.replace("1;", "1; // mine", 1).replace(
+            ";\n", ";\n    // why\n")
+        self.assertEqual(alike(commented), alike(plain))
 
 
 class Sheets(Results):
@@ -129,6 +148,22 @@ class Sheets(Results):
             self.assertIn("&lt;script", text)
             self.assertEqual("the answer" in text, "keys" in name)
             self.assertNotIn("// why", text)
+
+    def test_the_quiz_has_the_original_line_of_none_of_its_questions(self):
+        author, rng = questions.Author({"a.c": CODE}), random.Random(1)
+        told = standing.read(self.folder)
+        for _ in range(20):
+            chosen = {one.line: one for one in rng.sample(changes(CODE), 3)}
+            asked = [author.witnessed(one, questions.witnesses()[0], [])
+                     for one in chosen.values()]
+            sheets.write(self.pages, told, {
+                "ann": search.Saved({"kv": search.Found([], asked)})}, [])
+            quiz, key = (html.unescape((self.pages / name).read_text())
+                         for name in ("quiz.html", "quiz-keys.html"))
+            for one in chosen.values():
+                self.assertNotIn(one.old, quiz)
+                self.assertIn(one.old, key)
+                self.assertIn(f"{one.line} ! {one.new.rstrip(' ;')}", quiz)
 
     def test_each_place_where_a_printed_page_can_start_has_the_name(self):
         for name in "quiz", "quiz-keys", "questions", "keys":

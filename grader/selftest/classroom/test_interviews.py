@@ -25,10 +25,10 @@ class Interviews(Results):
             shutil.copytree(ROOT / top / "2-election",
                             place / "submission/2-election")
 
-    def interviews(self):
+    def interviews(self, secret="the secret of this course"):
         return self.command(
             "--interviews", self.folder, "--allow-weak-sandbox", "--secret",
-            self.write("secret", "the secret of this course"), status=1)
+            self.write("secret", secret), status=1)
 
     def test_sheets_survive_an_interruption_and_stay_out_of_feedback(self):
         said = self.interviews()
@@ -69,6 +69,19 @@ class Interviews(Results):
             for name in archive.namelist():
                 self.assertNotIn(b"What can go wrong", archive.read(name))
                 self.assertNotIn("interview", name)
+
+    def test_the_seed_depends_only_on_the_secret(self):
+        with open(self.folder / "students/bob/submission/2-election/"
+                  "election.c", "a") as file:
+            file.write("/* A comment. */")
+        with mock.patch.object(command, "_search_all") as search_all:
+            self.interviews()
+            self.interviews("the secret of another course")
+        (ann, bob), (other, _) = (
+            [job.seed for job in call.args[0]]
+            for call in search_all.call_args_list)
+        self.assertEqual(ann, bob)
+        self.assertNotEqual(ann, other)
 
     def test_the_search_stops_at_its_time_limit(self):
         with mock.patch.object(command, "CPU_LIMIT_S", 0):
