@@ -173,7 +173,8 @@ def _section(row: Graded, number: int, lab: str, question: Question,
     """A printed page can start with any section, so each has the name."""
     return (f'<section><h2><small class="name">{_e(label(row))}</small>'
             f"{number}. {_e(question.function)} <small>{lab}, "
-            f"{_e(question.file)}:{question.line}</small></h2>{body}</section>")
+            f"{_e(question.file)}:{question.line}</small></h2>"
+            f"{body}</section>")
 
 
 def _key(question: Question) -> str:
