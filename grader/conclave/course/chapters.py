@@ -8,6 +8,7 @@ shows that fault. Each line such as
 
 then takes the remaining steps of these labs in turn, up to the named step or
 to the lab's end. A milestone follows the line, as in an assignment.
+If a title ends with "(optional)", the store does not need that chapter.
 """
 
 from __future__ import annotations
@@ -19,6 +20,8 @@ from typing import Dict, List, NamedTuple, Sequence, Tuple
 
 from .tasks import Task
 
+_OPTIONAL = " (optional)"
+
 
 class Chapter(NamedTuple):
     number: int
@@ -26,6 +29,7 @@ class Chapter(NamedTuple):
     fault: str
     explanation: str
     demo: str  # shows the fault, in the form of a milestone
+    is_optional: bool
 
 
 class Stop(NamedTuple):
@@ -45,8 +49,9 @@ def stops() -> Tuple[Stop, ...]:
     for number, body in enumerate(re.split(r"(?m)^## ", text)[1:], 1):
         opening, *stretches = body.split("\nUp to: ")
         title, fault, explanation, demo = opening.split("\n\n", 3)
-        chapter = Chapter(number, title, fault, explanation,
-                          f"**What is still wrong.**\n\n{demo}")
+        chapter = Chapter(number, title.removesuffix(_OPTIONAL), fault,
+                          explanation, f"**What is still wrong.**\n\n{demo}",
+                          title.endswith(_OPTIONAL))
         for stretch in stretches:
             names, heading, things_to_try = stretch.split("\n\n", 2)
             for name in names.split():

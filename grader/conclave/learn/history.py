@@ -12,7 +12,7 @@ import difflib
 import os
 import time
 from typing import (Dict, Iterable, Iterator, List, Mapping, NamedTuple,
-                    Optional, Sequence, Tuple)
+                    Optional, Sequence, Set, Tuple)
 
 from basics import atomic, lab_names, sources
 
@@ -76,9 +76,13 @@ class History:
 
     # The checkpoints
 
+    def done_steps(self) -> Set[str]:
+        """The steps that have a "Done" checkpoint."""
+        return {saved.step for saved in self.store.intact() if saved.is_done}
+
     def has_reached(self, step: Step) -> bool:
         """Whether this step or a later one of its lab has a checkpoint."""
-        done = {saved.step for saved in self.store.intact() if saved.is_done}
+        done = self.done_steps()
         steps = self._progress.of_lab(step)
         return step in steps and any(later.id in done
                                      for later in steps[steps.index(step):])

@@ -22,8 +22,8 @@ from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable, short_path
 from ..submissions import hunts
 from ..submissions.older import BadKit
-from . import (changes_page, hint_page, model, model_page, notices, puzzles,
-               route, screen, task_page, terminal)
+from . import (changes_page, choices, hint_page, model, model_page, notices,
+               puzzles, route, screen, task_page, terminal)
 from .check import Check, Outcome
 from .interactive import Interactive
 from .progress import Progress
@@ -196,7 +196,7 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
             lambda one: not progress.code(one.folder).is_started,
             scope)) or scope
     elif not name:
-        scope = progress.resumed()
+        scope = choices.without_unchosen(progress, progress.resumed())
     session = Session(progress, scope)
     if name and not label:
         session.chosen_lab = scope[0].lab
@@ -373,6 +373,8 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
         if session.shows_failure and session.history.last_done(step):
             lines.append(Line(f'For your changes since the last "Done", run: '
                               f'{command} ARGS=--changes'))
+    elif offered := choices.offered(session):
+        lines += [Line(), *choices.lines(progress, offered, width), Line()]
     elif following:
         lines.append(Line(f"Next: {following.id} ({following.subject})"))
     _print(lines + _help(session, options, was_found, command))

@@ -7,7 +7,7 @@ from typing import Callable, List
 
 from ..course import maximum, tasks
 from ..reports.explanation import short_path
-from . import milestones, route
+from . import choices, milestones, route
 from .progress import Progress
 from .route import Step
 from .screen import BOLD, GREEN, PLAIN, RED, YELLOW, Line, called, names
@@ -22,7 +22,7 @@ def status(session: Session) -> List[Line]:
 def _warnings(session: Session) -> List[Line]:
     lines = []
     if session.passes and session.outcome and session.outcome.warnings:
-        lines.append(Line("Read the warnings above before you go on.", YELLOW))
+        lines.append(Line("Read the warnings before you go on.", YELLOW))
     if session.passes and session.progress.is_unwritten(session.step):
         stubs = ", ".join(name for _, name in session.step.new_code)
         lines.append(Line(
@@ -61,12 +61,12 @@ def _verdict(session: Session) -> Line:
             return Line(f"This step: {outcome.tally}. Checking the earlier "
                         "steps...", BOLD)
         if not outcome.builds:
-            return Line("Fix the first error above, and save.", RED)
+            return Line("Fix the first error in the report, and save.", RED)
         if not outcome.passed:
-            return Line("The check could not run; see above.", RED)
+            return Line("The check could not run; see the report.", RED)
         if session.shows_failure:
             return Line(f"Not yet: {outcome.tally}; {outcome.reason} (see "
-                        "above).", RED)
+                        "the report).", RED)
     if session.shows_failure:
         return Line("Checking your code...", BOLD)
     if not session.step.task.code:
@@ -130,6 +130,16 @@ def milestone(session: Session, has_keys: bool) -> List[Line]:
             *(Line(f"  {text}") for text in found.things_to_try)]
 
 
+def report_below(session: Session) -> List[Line]:
+    """Says where the report is while the page shows the task."""
+    outcome = session.outcome
+    has_report = any(failure.problem for failure in session.failures()) or \
+        session.passes and outcome and outcome.warnings
+    if session.opens_on_report or not has_report:
+        return []
+    return [Line("The report follows the task. Scroll down, or press c.")]
+
+
 def way_on(session: Session) -> List[Line]:
     """What the key n does."""
     broken, following = session.broken(), session.following()
@@ -138,6 +148,9 @@ def way_on(session: Session) -> List[Line]:
     if broken:
         return [Line(f"No longer passing: {names(broken)}. "
                      "Press n to see why.", RED)]
+    if choices.offered(session):
+        return [Line("The rest is optional. Press n to choose what to learn "
+                     "next.", BOLD)]
     if session.is_done and following:
         steps = session.progress.steps
         between = steps[steps.index(session.step) + 1:steps.index(following)]

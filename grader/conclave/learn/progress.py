@@ -106,7 +106,13 @@ class Progress:
                 if step.chapter and other.chapter is step.chapter]
 
     def opens_chapter(self, step: Step) -> bool:
-        return self.of_chapter(step)[:1] == [step]
+        return bool(step.chapter) and self.of_chapter(step)[:1] == [step]
+
+    def must_be_shown(self, step: Step) -> bool:
+        """Whether a step offers something even if its check passes: a text
+        that is the whole task, a chapter's opening, or a milestone."""
+        return not step.task.code or self.opens_chapter(step) or \
+            bool(step.milestone)
 
     def stretch(self, step: Step) -> List[Step]:
         """The steps around a step for which the route stays in its lab and in
@@ -183,9 +189,16 @@ class Progress:
             or code.has_edited(step.new_code)
             or self.verdict(step).has_ever_passed
             or task == step.id and before != self._own_code(step)
-            or self.may_be_written(step) and any(
-                code.has_edited(one.new_code) for one in itertools.takewhile(
-                    lambda one: one is not step, self.of_lab(step)[::-1])))
+            or self.may_be_written(step) and self._is_rest_written(step))
+
+    def _is_rest_written(self, step: Step) -> bool:
+        """Whether every later step of the lab shows an edit, as far as a step
+        can. One edit may have been made for an earlier step."""
+        later = [other for other in self.of_lab(step)[self.position(step):]
+                 if other.new_code]
+        code = self.code(step.folder)
+        return bool(later) and all(code.has_edited(other.new_code)
+                                   for other in later)
 
     def is_unwritten(self, step: Step) -> bool:
         """Whether the skeleton's functions for a task are all still stubs."""
@@ -315,6 +328,13 @@ class Progress:
         return sorted(self.steps,
                       key=lambda step: (step.round, step not in first))
 
+    def extras_in_progress(self) -> Set[str]:
+        """The labs whose extra steps the student has last opened or edited."""
+        last = self._last_worked_on()
+        return {step.lab for step in self.steps if step.is_extra and (
+            step.id == self.last_opened
+            or last and step.lab == last.lab and self._shows_work(step))}
+
     def _begun_stretch(self, of_lab: Step) -> List[Step]:
         """The stretch of a lab's next step, if the student has begun it, or
         has come to it lab by lab, as in kit 1.10."""
@@ -323,7 +343,8 @@ class Progress:
             return []
         stretch = self.stretch(step)
         so_far = stretch[:stretch.index(step) + 1]
-        is_begun = any(map(self._shows_work, so_far))
+        is_begun = step.id == self.last_opened or \
+            any(map(self._shows_work, so_far))
         others = [other for other in self.steps
                   if other.chapter and other.new_code and other.lab != step.lab
                   and other.id not in self.skipped]
@@ -357,10 +378,11 @@ class Progress:
         return self.code(steps[0].folder).has_own_design or \
             any(map(self._shows_work, steps))
 
-    def first_open(self, steps: Sequence[Step], is_final: bool = False
-                   ) -> Optional[Step]:
+    def first_open(self, steps: Sequence[Step], is_final: bool = False,
+                   unseen: Collection[Step] = ()) -> Optional[Step]:
         """The first of these tasks that is neither done nor skipped. Until it
         is checked, a task that the student seems to have left counts as done.
+        A task in `unseen` is open even if it passes.
         `is_final` says that no check will follow to correct a wrong guess.
         """
         reached = self.reached()
@@ -369,6 +391,8 @@ class Progress:
             if passed is None and step in reached[:-1]:
                 passed = self._seems_done(step, reached[reached.index(step):],
                                           is_final)
+            if step in unseen:
+                passed = False
             if not (passed and self.code(step.folder).is_started
                     or step.id in self.skipped or step.task.optional):
                 return step

@@ -2,7 +2,8 @@
 
 A class goes lab by lab. A self-study workspace takes two rounds: first each
 core lab up to its heading "Limits", which gives a working store, and then the
-rest in chapters (course/chapters.py). The electives follow.
+rest in chapters (course/chapters.py). The optional chapter and the electives
+follow, in the order that the learner chooses (choices.py).
 """
 
 from __future__ import annotations
@@ -44,6 +45,12 @@ class Step:
     @functools.cached_property
     def lab(self) -> str:
         return name_of(self.folder)
+
+    @property
+    def is_extra(self) -> bool:
+        """Whether a route with rounds completes the store without the step."""
+        return self.chapter.is_optional if self.chapter else \
+            self.round == NO_ROUND
 
     @property
     def subject(self) -> str:

@@ -60,26 +60,52 @@ class Session:
         self.tests_hinted: Set[str] = set()     # whose hints were asked for
         self.history = History(progress)
         self.history_error = ""
+        self._done_before = self.history.done_steps()
         self.adopted = "", ""  # a step, and the digest of its model's code
         # Until the student acts, each verdict may change the current task.
         self._scope = scope
         self.is_review = False  # Staff look at code that they have not edited.
         self.wants_failure = False
         self.chosen_lab = ""  # is finished first, whatever the round
+        self._unseen = self._unseen_in_scope()
         self.step = self._first_in_scope()
         # The task whose next "Done" makes a checkpoint, if there is one.
         self._worked_on: List[Step] = []
         self._note_work()
         self._was_edited = False  # since the task was shown
-        self._seen_before = progress.last_opened
         progress.open(self.step)
 
     def _first_in_scope(self) -> Step:
         """The first open task, or else the route's last one."""
         on_route = [step for step in self.progress.steps
                     if step in self._scope]
-        return self.progress.first_open(self._scope) or \
+        unseen = () if self.is_review else self._unseen
+        return self.progress.first_open(self._scope, unseen=unseen) or \
             (on_route or self._scope)[-1]
+
+    def _unseen_in_scope(self) -> List[Step]:
+        """What a new session must not pass over, from where the last one
+        ended or else from the first step that seems open."""
+        progress = self.progress
+        first = progress.first_open(self._scope)
+        onward = itertools.dropwhile(
+            lambda step: step is not first and step.id != progress.last_opened,
+            progress.steps)
+        return self._unseen_among([step for step in onward
+                                   if step.id != progress.last_opened])
+
+    def _unseen_among(self, steps: Sequence[Step]) -> List[Step]:
+        """Those that must be shown, and that the student is not yet past. A
+        "Done" at a later step that builds on a step is past it."""
+        covered: Set[str] = set()
+        found = []
+        for step in reversed(self.progress.steps):
+            if step.id in self._done_before:
+                covered.update(step.stack)
+            if step.folder not in covered and step in steps and \
+                    self.progress.must_be_shown(step):
+                found.append(step)
+        return found
 
     @property
     def is_done(self) -> bool:
@@ -96,6 +122,11 @@ class Session:
         if self.is_review and self.progress.code(self.step.folder).is_started:
             return True
         return self.wants_failure or self.progress.is_started(self.step)
+
+    @property
+    def opens_on_report(self) -> bool:
+        """A step opens on its task, until a save or a requested check."""
+        return self._was_edited or self.wants_failure or self.is_review
 
     def blockers(self) -> List[Step]:
         """The earlier tasks that keep a passing task from being done."""
@@ -142,7 +173,7 @@ class Session:
             behind += steps[:steps.index(stretch[0])]
         return self.progress.first_open([
             *self.blockers(), *self.broken(), *chosen, *behind, *later,
-            *steps[:at]])
+            *steps[:at]], unseen=self._unseen_among(later))
 
     def skipped_before(self) -> List[Step]:
         """The skipped steps whose code the current step may lack."""
@@ -216,6 +247,8 @@ class Session:
             if step.lab != self.step.lab:
                 self.own_tests = None
             self.step = step
+            if self._unseen_among([step]):  # Its checkpoint says it was seen.
+                self._worked_on = [step]
             self.outcome = self.earlier = self.score = None
             self.wants_failure = self._was_edited = False
             self.progress.open(step)
@@ -290,12 +323,12 @@ class Session:
             one for one in progress.steps[progress.steps.index(self.step) + 1:]
             if one.id not in progress.skipped and not one.task.optional
             and progress.code(one.folder).is_started]
-        if later and not later[0].task.code:
-            del later[0]  # It would pass, and the student would never see it.
-        # Nor may a check hide a step that is unwritten, or opens a chapter.
+        # A check must not hide an unwritten step, and need not try a step that
+        # will be shown anyway.
+        unseen = self._unseen_among(later)
         later = list(itertools.takewhile(
-            lambda step: not (progress.is_unwritten(step)
-                              or progress.opens_chapter(step)), later))
+            lambda step: not (progress.is_unwritten(step) or step in unseen),
+            later))
         for at, step in enumerate(later):
             if not progress.is_checked(step):  # Each pass doubles the batch.
                 return [one for one in later[at:2 * at + 1]
@@ -321,6 +354,7 @@ class Session:
                    if progress.is_done(one)
                    and not self.history.has_reached(one)]
         for step in due:
+            self._done_before.add(step.id)
             self._store(step, DONE)
 
     def _store(self, step: Step, kind: str) -> None:
@@ -348,12 +382,5 @@ class Session:
                                  or {one.id: False for one in job.steps})
         if not self.is_review:
             self._remember()
-        if self._scope and not self._shows_new_chapter():
+        if self._scope:
             self._show(self._first_in_scope())
-
-    def _shows_new_chapter(self) -> bool:
-        """A chapter's opening is shown once, even if its step passes."""
-        progress, step = self.progress, self.step
-        return progress.opens_chapter(step) and self.passes and \
-            not self.blockers() and step.id != self._seen_before and \
-            step not in progress.reached()[:-1]

@@ -48,7 +48,8 @@ def lines(session: Session, width: int) -> List[Line]:
 
 def _chapters(progress: Progress, step: Step) -> str:
     """On the second round's first screen, its chapters with their faults."""
-    in_chapters = [other for other in progress.steps if other.chapter]
+    in_chapters = [other for other in progress.steps
+                   if other.chapter and not other.is_extra]
     if in_chapters[:1] != [step]:
         return ""
     counts = collections.Counter(

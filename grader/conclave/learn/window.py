@@ -37,7 +37,8 @@ class Window:
         own = screen.fold(screen.own_failure(session), self.width)
         has_news = result or own and session.passes
         news = result + own
-        if has_news:
+        is_at_news = has_news and session.opens_on_report
+        if is_at_news:
             news[1:1] = notices
         else:
             text[:0] = notices
@@ -45,7 +46,7 @@ class Window:
         newest = max((at for at, line in enumerate(text)
                       if line.style == BOLD), default=0)
         return text + news, {
-            AT_RESULT: len(text) + 1 if has_news else 0,
+            AT_RESULT: len(text) + 1 if is_at_news else 0,
             AT_HINT: min(newest, len(text) - self.height),
         }.get(scroll, scroll)
 

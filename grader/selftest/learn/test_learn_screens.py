@@ -198,12 +198,18 @@ class Designs(WithLabs):
         for count in random.Random(1).sample(range(1, len(order) - 1), 4):
             for scope in order, order[:1]:
                 shutil.rmtree(self.top / "build", ignore_errors=True)
-                session = self.start(*scope)
+                shutil.rmtree(self.labs / ".history", ignore_errors=True)
+                session, shown = self.start(*scope), []
                 settle(session, order[:count])
+                while session.is_done:
+                    session.go_to(session.following())
+                    settle(session, order[:count])
+                    shown.append(session.step.id)
                 self.assertIn(f"({count}/", text(screen.header(session)))
-                found = session.following() if session.is_done \
-                    else session.step
-                self.assertEqual(found.id, order[count])
+                self.assertEqual(session.step.id, order[count])
+                self.assertLessEqual(set(shown[:-1]),
+                                     {"election/7", "replication/7b",
+                                      "replication/11"})
 
     def test_a_grade_names_the_step_after_the_one_that_passed(self):
         self.use_own_design()

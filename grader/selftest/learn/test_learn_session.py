@@ -5,6 +5,7 @@ import operator
 import os
 import pathlib
 import random
+import re
 import shutil
 import tempfile
 import unittest
@@ -12,7 +13,8 @@ from unittest import mock
 
 from conclave.course import chapters, self_study, tasks
 from conclave.course.course_file import CourseFile
-from conclave.learn import main, notices, route, scheduler, screen, task_page
+from conclave.learn import (choices, main, notices, route, scheduler, screen,
+                            task_page, window)
 from conclave.learn.check import Outcome
 from conclave.learn.progress import Progress
 from conclave.learn.session import Session
@@ -129,6 +131,33 @@ class Verdicts(WithLabs):
                 settle(session, set(ids) - {failing})
                 self.assertEqual(session.step.id, failing)
                 self.assertRegex(notices.status(session)[0].text, "^Not yet")
+
+    def test_a_step_opens_on_its_task_until_a_save_or_a_check(self):
+        self.save(LAB, Tasks(ROOT / "solution" / LAB).after("1"))
+        pane = window.Window()
+        pane.width = 100
+        for ask in Session.saved, Session.explain:
+            session = self.start()
+            for is_asked in False, True:
+                session.finish(session.job(), Outcome(
+                    {"election/1": False}, problem=["FAILED"], test="t"))
+                page, top = pane.task(session, [], [], window.AT_RESULT)
+                self.assertEqual(page[top].text == "FAILED", is_asked)
+                self.assertEqual(top == 0, not is_asked)
+                self.assertEqual(not notices.report_below(session), is_asked)
+                ask(session)
+
+    def test_an_edit_of_one_later_function_starts_no_step(self):
+        folder = "3-replication"
+        files = Tasks(ROOT / "solution" / folder).after("8e")
+        files["progress.c"] = re.sub(r"(struct sent progress_send\([^{]*\{)",
+                                     r"\1 (void)0;", files["progress.c"])
+        self.save(folder, files)
+        progress = self.start(folder).progress
+        self.assertEqual([step.id for step in progress.steps
+                          if step.folder == folder and step.task.is_deferred
+                          and step.task.code and progress.is_started(step)],
+                         ["replication/10c"])
 
     def test_a_skipped_task_is_not_required_even_if_it_was_split(self):
         self.save(LAB, Tasks(ROOT / "solution" / LAB).after("5a"))
@@ -277,7 +306,7 @@ class Rounds(WithLabs):
 
     def test_each_lab_is_left_and_entered_where_its_round_says(self):
         steps = [step for step in self.learn().progress.steps
-                 if step.round != route.NO_ROUND]
+                 if not step.is_extra]
         first = [step.lab for step in steps if step.round == route.FIRST_ROUND]
         self.assertLessEqual(len(first), 67)
         self.assertLessEqual(first.index("election"), 22)
@@ -302,7 +331,8 @@ class Rounds(WithLabs):
             page = " ".join(text for text, _ in task_page.lines(session, 999))
             self.assertEqual("To see it" in page, chapter != last.chapter)
             self.assertEqual(
-                all(stop.chapter.fault in page for stop in chapters.stops()),
+                all(stop.chapter.fault in page for stop in chapters.stops()
+                    if not stop.chapter.is_optional),
                 last.round != following.round)
             self.assertEqual(
                 page.startswith(tasks.purpose(
@@ -310,7 +340,7 @@ class Rounds(WithLabs):
             self.assertTrue(last.milestone or chapter == last.chapter)
             self.assertEqual(bool(notices.milestone(session, has_keys=False)),
                              bool(last.milestone))
-        self.assertEqual("".join(entered), "2345" "5" "4" "3" "345" "5" "1")
+        self.assertEqual("".join(entered), "2345" "5" "4" "3" "345" "5")
 
     def finish_first_round(self):
         for folder, label in (("1-rpc", "8a"), (LAB, "7"),
@@ -324,6 +354,58 @@ class Rounds(WithLabs):
         self.assertEqual(self.learn("kv/1b").following().id, "kv/2a")
         self.assertEqual([self.learn().step.id for _ in range(2)],
                          ["kv/2a", "kv/2b"])
+
+    def test_a_chapter_opens_even_if_its_first_steps_were_written_ahead(self):
+        self.finish_first_round()
+        self.solve("5-kv", "2e")
+        self.solve("4-persistence", "5b")
+        session = self.learn("kv/2e")
+        self.assertEqual(session.following().id, "persistence/2d")
+        self.assertEqual([self.learn().step.id for _ in range(2)],
+                         ["persistence/2d", "persistence/7a"])
+
+    def test_each_step_without_code_is_shown_once(self):
+        self.solve("11-transactions", "11")
+        self.passing.update(f"transactions/{number}" for number in (12, 13))
+        self.learn("transactions/11")
+        self.assertEqual(
+            [self.learn("transactions").step.task.label for _ in range(3)],
+            ["12", "13", "14"])
+        self.assertEqual(self.learn("transactions/11").following().id,
+                         "transactions/14")
+        shutil.rmtree(self.labs / ".history")
+        session = self.learn("transactions/11")
+        for label in "12", "13", "14":
+            session.go_to(session.following())
+            settle(session, self.passing)
+            self.assertEqual(session.step.task.label, label)
+
+    def test_the_learner_chooses_what_follows_the_store(self):
+        def offered():
+            session = self.learn()
+            return session.step.id, {choice.steps[0].lab: choice.first.id
+                                     for choice in choices.offered(session)}
+
+        self.finish_first_round()
+        self.solve("3-replication", "11")
+        self.solve("4-persistence", "13f")
+        self.solve("5-kv", "11")
+        self.assertEqual(offered(), ("kv/12", {}))
+        self.solve("5-kv", "12")
+        first = {"rpc": "rpc/5a", "lease": "lease/1", "register": "rpc/5a",
+                 "failover": "rpc/5a", "membership": "lease/1",
+                 "sharding": "sharding/1", "transactions": "sharding/1",
+                 "gossip": "gossip/1"}
+        for _ in range(2):
+            self.assertEqual(offered(), ("kv/12", first))
+        self.learn("sharding")
+        self.assertEqual(offered(), ("sharding/1", {}))
+        self.solve("10-sharding", "11")
+        del first["sharding"]
+        self.assertEqual(offered(), ("sharding/11", {
+            **first, "transactions": "transactions/1"}))
+        self.assertIn("To see it", str(task_page.lines(self.learn("rpc"), 99)))
+        self.assertEqual(offered(), ("rpc/5a", {}))
 
     def test_the_chapters_keep_the_order_of_each_lab(self):
         progress = self.learn().progress
@@ -344,7 +426,8 @@ class Rounds(WithLabs):
                 ("3-replication", "6f", "replication/11", "kv/2a"),
                 ("4-persistence", "14c", "persistence/13f", "kv/2a")):
             self.solve(folder, label)
-            shutil.rmtree(self.top / "build", ignore_errors=True)
+            self.learn(f"{folder}/{label}")
+            shutil.rmtree(self.top / "build")
             session = self.learn()
             self.assertEqual((session.step.id, session.following().id),
                              (then, following))
@@ -356,7 +439,8 @@ class Rounds(WithLabs):
         session = self.learn("rpc")
         self.assertEqual(session.following().id, "rpc/5a")
         self.solve("1-rpc", "13d")
-        self.assertEqual(self.learn("rpc").following().id, "election/1")
+        self.assertEqual([self.learn("rpc").following().id for _ in range(4)],
+                         ["rpc/7c", "rpc/10e", "rpc/13d", "election/1"])
         self.assertEqual(self.learn().step.id, "election/1")
 
     def test_a_class_continues_in_the_lab_that_was_last_worked_on(self):

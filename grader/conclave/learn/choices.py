@@ -1,0 +1,134 @@
+"""What a self-study learner can do once the store is complete.
+
+The rest of lab 1 and the electives are *extras*. The route never enters one by
+itself: the learner chooses it.
+"""
+
+from __future__ import annotations
+
+from typing import List, NamedTuple, Optional, Tuple
+
+from ..course import self_study
+from ..submissions import hunts
+from . import markdown, screen
+from .progress import Progress
+from .route import Step
+from .screen import BOLD, DIM, REVERSE, Line
+from .session import Session
+
+_TEACHES = {
+    "rpc": "Safe retries, overload, corrupt input, and calls to a group of "
+           "nodes. Your store uses none of these.",
+    "lease": "Reads that send no message, and how far clocks can be trusted.",
+    "register": "Majority reads and writes, without a leader or a log.",
+    "failover": "Failure detectors, views, and primary-backup and active "
+                "replication.",
+    "membership": "Adding and removing servers while clients write.",
+    "sharding": "Moving keys between replica groups, despite crashes.",
+    "transactions": "Two-phase commit that a dead coordinator cannot block.",
+    "gossip": "Eventual consistency and CRDTs, with your own protocol."}
+# The other electives use only what the store uses of lab 1.
+_USE_THE_REST_OF_RPC = ("register", "failover")
+
+
+class Choice(NamedTuple):
+    """The extra steps of one lab."""
+
+    steps: List[Step]
+    left: List[Step]   # those that neither pass nor are skipped
+    needs: List[Step]  # the first such step of each lab that must come first
+
+    @property
+    def first(self) -> Step:
+        """The step at which this choice begins."""
+        return (self.needs or self.left)[0]
+
+
+def _left(progress: Progress, steps: List[Step]) -> List[Step]:
+    return [step for step in steps if not progress.verdict(step).passed
+            and step.id not in progress.skipped]
+
+
+def _needs(step: Step, below: Step) -> bool:
+    if below.lab == "rpc":
+        return step.lab in _USE_THE_REST_OF_RPC
+    return below.folder in step.stack[:-1]
+
+
+def _unfinished(progress: Progress) -> List[Choice]:
+    extras = [step for step in progress.steps
+              if step.is_extra and not step.task.optional]
+    found: List[Choice] = []
+    for folder in dict.fromkeys(step.folder for step in extras):
+        steps = [step for step in extras if step.folder == folder]
+        left = _left(progress, steps)
+        if left:
+            found.append(Choice(steps, left, [
+                other.left[0] for other in found
+                if _needs(steps[0], other.left[0])]))
+    return found
+
+
+def offered(session: Session) -> List[Choice]:
+    """The choices, if the next step would lead into another extra."""
+    progress = session.progress
+    is_over = session.is_done or session.step.id in progress.skipped
+    if not (is_over and _has_extras(progress)):
+        return []
+    following = session.following()
+    if following is None or not following.is_extra or \
+            following.lab == session.step.lab or following in session.broken():
+        return []
+    store = [step for step in progress.steps
+             if not (step.is_extra or step.task.optional)]
+    return [] if progress.first_open(store) else _unfinished(progress)
+
+
+def _has_extras(progress: Progress) -> bool:
+    return (progress.submission / self_study.ROUNDS).exists()
+
+
+def without_unchosen(progress: Progress, steps: List[Step]) -> List[Step]:
+    """Leaves out the extras that the learner is not working on."""
+    if not _has_extras(progress):
+        return steps
+    chosen = progress.extras_in_progress()
+    return [step for step in steps
+            if not step.is_extra or step.lab in chosen] or steps
+
+
+def _title(progress: Progress, step: Step) -> str:
+    return step.chapter.title if step.chapter else \
+        screen.lab_title(progress, step)
+
+
+def _described(progress: Progress, choice: Choice) -> Tuple[str, str]:
+    """A choice's heading, and what it teaches and needs."""
+    step, count = choice.steps[0], len(choice.steps)
+    size = f"{count} steps" if len(choice.left) == count else \
+        f"{len(choice.left)} of {count} steps left"
+    needs = " and ".join(f'"{_title(progress, first)}"'
+                         for first in choice.needs)
+    return (f"{_title(progress, step)} ({step.folder}, {size})",
+            f"{_TEACHES.get(step.lab, '')} "
+            + (f"Needs {needs} first." if needs else "You can start now."))
+
+
+def lines(progress: Progress, choices: List[Choice], width: int,
+          selected: Optional[int] = None) -> List[Line]:
+    """Without a selection, each choice comes with its command."""
+    found = [Line("Everything from here on is optional. Choose what to learn "
+                  "next:", BOLD), Line()]
+    for at, choice in enumerate(choices):
+        heading, text = _described(progress, choice)
+        if selected is None:
+            text += f" Run: `{progress.command} LAB={choice.first.lab}`"
+        found.append(Line(f"{'>' if at == selected else ' '} {heading}",
+                          REVERSE if at == selected else BOLD))
+        found += [Line(f"    {row}")
+                  for row in markdown.render(text, "", width - 4)]
+    if (progress.root / "labs" / hunts.FOLDER / "README.md").is_file():
+        found += [Line(), Line(
+            "In lab 12, you write tests that find bugs in given nodes. It "
+            f"has no steps: {progress.command} LAB=hunt", DIM)]
+    return found
