@@ -1,8 +1,8 @@
 """Tests of a change that a lab asks for in the earlier labs.
 
-Such a test must pass with the student's own earlier labs (scoring.py). If that
-run does not exist, the test fails, so that leaving a lab out never earns
-points.
+Such a test must pass with the student's own earlier labs (scoring.py). A lab
+that the course has supplied counts as the student's own. If another lab is
+missing, the test fails, so that leaving a lab out never earns points.
 """
 
 from __future__ import annotations
@@ -27,9 +27,8 @@ def without_own_run(result: TestResult, reason: str) -> TestResult:
         observed=f"not run with your own earlier labs: {reason}",
         was_run=False, own=True)
     return replace(result, verdict=verdict, worlds={}, evidence=Evidence(hint=(
-        "Put every earlier lab into your submission. If you were given the "
-        "source of the reference solution, `make adopt` copies it into "
-        "labs/.")))
+        "Put every earlier lab that your course has not supplied into your "
+        "submission, and make sure that it builds.")))
 
 
 def warnings(lab: Lab, tests: Iterable[str], lacking: Sequence[str]

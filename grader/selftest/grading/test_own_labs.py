@@ -1,11 +1,14 @@
-"""Submitting fewer labs never earns a test that needs the earlier labs."""
+"""Submitting fewer labs never earns a test that needs the earlier labs,
+unless the course has supplied them."""
 
 import json
+import os
 import pathlib
 import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 from paths import ROOT
 
@@ -58,3 +61,7 @@ class OwnLabs(unittest.TestCase):
         self.assertEqual(self.score(), (4, 7))
         shutil.copytree(ROOT / "labs/1-rpc", below)
         self.assertEqual(self.score(), (4, 7))
+        (self.top / "course.ini").write_text("[course]\nsupply = rpc\n")
+        with mock.patch.dict(os.environ,
+                             CONCLAVE_COURSE=f"{self.top}/course.ini"):
+            self.assertEqual(self.score(), (7, 7))
