@@ -16,11 +16,10 @@ from conclave.course.course_file import CourseFile
 from conclave.learn import milestones, route
 from conclave.learn.progress import Progress
 from full_run import IS_FULL
-from learner import Screen, Workspace
+from learner import Screen, Workspace, try_out
 from packing import archive, files
 from paths import ROOT
 from shared_objects import share_objects
-from store_client import wait_until
 
 SLOW = 130
 _TABLE = r"applied +keys"  # A follower's progress depends on the machine.
@@ -59,29 +58,6 @@ def in_kit(work, *variables):
         ["make", "-s", "workspace", f"DIR={work.home}", *variables], cwd=ROOT,
         env=work.env, text=True, stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT).stdout
-
-
-def try_out(work, milestone):
-    """Types what a milestone suggests, and returns the demo's output."""
-    with subprocess.Popen(
-            ["make", "-s", *milestone.args], cwd=work.home, env=work.env,
-            text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as demo:
-
-        def is_linked(peer):
-            print(f"@1 rpc.up {peer}", file=demo.stdin, flush=True)
-            return next(line for line in demo.stdout
-                        if "(integer)" in line).endswith("1\n")
-
-        print("patience 180", file=demo.stdin)
-        if "LAB=rpc" in milestone.args:  # The nodes have yet to dial.
-            for peer in (2, 3) if "NODES=3" in milestone.args else (2,):
-                wait_until(lambda: is_linked(peer), f"a link to node {peer}")
-        typed = re.findall("`(.*?)`", "".join(milestone.things_to_try))
-        print(*typed, sep="\n", file=demo.stdin)
-        demo.stdin.close()
-        output = demo.stdout.read()
-    assert demo.returncode == 0 and "unknown command" not in output, output
-    return output
 
 
 class FirstRound(unittest.TestCase):

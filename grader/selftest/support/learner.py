@@ -13,6 +13,7 @@ import tempfile
 import termios
 
 from paths import ROOT
+from store_client import wait_until
 from task_cuts import Tasks
 
 _SILENCE_S = 300  # Only a test that has already failed waits this long.
@@ -51,6 +52,45 @@ class Workspace:
         files = Tasks(ROOT / "solution" / folder).after(label)
         for name, text in files.items():
             self.save(f"labs/{folder}/{name}", edit(text))
+
+
+def _play_story(demo):
+    """Returns the output up to the scenario's end."""
+    output = ""
+    for line in demo.stdout:
+        output += line
+        assert not re.search("scenario stops|usage: `story", line), output
+        if "The scenario has ended" in line:
+            break
+        if re.match(r"\[\d+/\d+\]", line):
+            print("story next", file=demo.stdin, flush=True)
+    return output
+
+
+def try_out(work, milestone):
+    """Types what a milestone suggests, and returns the demo's output."""
+    with subprocess.Popen(
+            ["make", "-s", *milestone.args], cwd=work.home, env=work.env,
+            text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as demo:
+
+        def is_linked(peer):
+            print(f"@1 rpc.up {peer}", file=demo.stdin, flush=True)
+            return next(line for line in demo.stdout
+                        if "(integer)" in line).endswith("1\n")
+
+        print("patience 180", file=demo.stdin)
+        if "LAB=rpc" in milestone.args:  # The nodes have yet to dial.
+            for peer in (2, 3) if "NODES=3" in milestone.args else (2,):
+                wait_until(lambda: is_linked(peer), f"a link to node {peer}")
+        output = ""
+        for typed in re.findall("`(.*?)`", "".join(milestone.things_to_try)):
+            print(typed, file=demo.stdin, flush=True)
+            if typed.startswith("story"):
+                output += _play_story(demo)
+        demo.stdin.close()
+        output += demo.stdout.read()
+    assert demo.returncode == 0 and "unknown command" not in output, output
+    return output
 
 
 def _take_terminal():
