@@ -63,6 +63,7 @@ static void boot(void *arg)
     elective_start();
     replication_start();
     snapshot_start();
+    conclave_count_campaigns();
     election_start();
     /* Last: a peer that has been dialled by this node knows that it is ready.
      * Raft's requests may safely come twice, so that of lab 1 part A is

@@ -12,6 +12,7 @@
 
 #include <time.h>
 
+#include "pace.h"
 #include "uv_host.h"
 
 #define LONGEST_ALARM_US (24 * 3600 * 1000000ull) /* then it is set again */
@@ -23,7 +24,7 @@ static uint64_t real_us(void)
 
 uint64_t clock_now_us(const struct clock *clock)
 {
-    uint64_t passed_us = real_us() - clock->zero_us;
+    uint64_t passed_us = host_pace_now_us() - clock->zero_us;
     if (clock->rate != 1.0)
         passed_us = (uint64_t)((double)passed_us * clock->rate);
     return CLOCK_START_US + passed_us;
@@ -48,7 +49,7 @@ static uint64_t real_delay_us(const struct clock *clock, uint64_t at_us)
         delay_us = LONGEST_ALARM_US;
     if (clock->rate != 1.0)
         delay_us = (uint64_t)((double)delay_us / clock->rate) + 1;
-    return delay_us;
+    return host_pace_wait_us(delay_us);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -57,7 +58,7 @@ static void on_timer(uv_timer_t *timer)
     struct clock *clock = &host->clock;
     clock->armed_us = UINT64_MAX;
     if (clock_now_us(clock) < clock->alarm_us) {
-        clock_arm(host); /* rounding, or a very long alarm */
+        clock_arm(host); /* rounding, a very long alarm, or slow motion */
         return;
     }
     clock->alarm_us = UINT64_MAX;
@@ -98,7 +99,7 @@ void clock_start(struct host *host, double rate, int64_t wall_offset_us)
     struct clock *clock = &host->clock;
     *clock = (struct clock){.rate = rate,
                             .wall_offset_us = wall_offset_us,
-                            .zero_us = real_us(),
+                            .zero_us = host_pace_now_us(),
                             .alarm_us = UINT64_MAX,
                             .armed_us = UINT64_MAX};
     uv_timer_init(host->loop, &clock->timer);

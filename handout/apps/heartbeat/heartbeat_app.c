@@ -190,6 +190,7 @@ static void boot(void *arg)
     raft_tell_stored();
     rpc_handle(METHOD_APPEND_ENTRIES, await_append, NULL);
     prevote_start();
+    conclave_count_campaigns();
     election_start();
     /* Last: a peer that has been dialled by this node knows that it is ready.
      * Raft's requests may safely come twice and are small, so that of lab 1
