@@ -15,6 +15,7 @@ DEMO = LabDemo(
     what="a replicated log",
     sessions=False,
     load=(),
+    config={"pre_vote": 0},  # The kit's PreVote would hide election bugs.
     reads={"LEDGER": ""},
     writes={"PROPOSE": "COMMAND"},
     entry=_entry,

@@ -155,14 +155,15 @@ _FIGURE_8 = Story("Figure 8", [
          [_rival_conflicts, uncommitted("colour = blue", "leader a")]),
     Step("kill {rival}; heal; restart {leader}; resume {a}; wait",
          "Node {rival} has crashed, and node {leader} is back. Node {new} was "
-         "elected, and has copied blue to a majority.",
+         "elected, has copied blue to a majority, and has committed it.",
          [role("rival", "down"), serves("new"), among("new", "leader a")]),
     Step("",
-         "Those copies alone did not commit blue. Node {rival} could have "
-         "returned, won with its later term, and overwritten blue everywhere.",
+         "Blue is committed now, but its copies were not enough: node {rival} "
+         "could still have won and overwritten it. To stop at that moment, run "
+         "`make play TOUR=figure8`.",
          [_rival_conflicts_with_committed]),
     Step("get colour",
-         "So node {new} also appended a no-op of its own term. Once a majority "
+         "Node {new} also appended a no-op of its own term. Once a majority "
          "had that, node {rival} could no longer win, and blue was committed.",
          [printed('"blue"'), _ends_with_own_no_op]),
     Step("restart {rival}",

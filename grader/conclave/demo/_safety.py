@@ -12,7 +12,7 @@ import os
 import shlex
 import time
 from dataclasses import dataclass
-from typing import Any, Callable, Dict, Iterable, List, Optional
+from typing import Any, Callable, Dict, Iterable, List, Optional, Set
 
 from ..common.resp import RespError
 from ..course.spec import Lab
@@ -47,6 +47,14 @@ class Write:
     words: List[str]
     entries: int = 0  # that may have written its key while it was in flight
     value: Optional[bytes] = None  # that it left
+    may_expire: bool = False  # it has kept any expiry time of its key
+
+
+def _may_write(texts: Optional[Iterable[str]], key: str) -> bool:
+    # A long command's text may omit some of its keys.
+    return texts is None or any(
+        f" {key} " in f" {text} " or text.count(" ") > 3 for text in texts
+    )
 
 
 class TypedWrites:
@@ -55,30 +63,41 @@ class TypedWrites:
     def __init__(self) -> None:
         self.latest: Dict[str, Write] = {}
         self.in_flight: List[Write] = []
+        # The texts of all writes in the log; None once some are unknown.
+        self._texts: Optional[Set[str]] = set()
+
+    def begin(self, words: List[str]) -> Write:
+        key = words[1]
+        if key in self.latest:
+            may_expire = self.latest[key].may_expire
+        else:
+            may_expire = _may_write(self._texts, key)
+        self.in_flight.append(Write(words, may_expire=may_expire))
+        return self.in_flight[-1]
 
     def applied(self, writes: Optional[List[str]]) -> None:
         """Takes an entry's writing commands; None if they are unknown."""
-
-        def may_write(key: str) -> bool:
-            # A long command's text may omit some of its keys.
-            return writes is None or any(
-                f" {key} " in f" {text} " or text.count(" ") > 3
-                for text in writes
-            )
-
-        for key in list(filter(may_write, self.latest)):
-            del self.latest[key]
+        for key in list(self.latest):
+            if _may_write(writes, key):
+                del self.latest[key]
         for write in self.in_flight:
-            write.entries += may_write(write.words[1])
+            write.entries += _may_write(writes, write.words[1])
+        texts = self._texts
+        if writes is None or texts is None or len(texts) > _MAX_KEYS:
+            self._texts = None
+        else:
+            texts.update(writes)
 
     def end(self, write: Write, reply: Any) -> None:
         self.in_flight.remove(write)
         name, key, *rest = write.words
         if name.upper() == "SET" and len(rest) == 1 and reply == b"OK":
-            write.value = rest[0].encode()
+            write.value, write.may_expire = rest[0].encode(), False
         elif name.upper() in ("INCR", "INCRBY") and isinstance(reply, int):
             write.value = b"%d" % reply
-        elif name.upper() != "DEL" or not isinstance(reply, int):
+        elif name.upper() == "DEL" and isinstance(reply, int):
+            write.may_expire = False
+        else:
             return
         if write.entries <= 1:  # Any other entry may have come after its own.
             self.latest[key] = write
@@ -128,13 +147,18 @@ class Safety:
             process = self._cluster.nodes[node].process
             if process and process.ready.done() and file.shorten():
                 self._checks.skip_acts(node)
+                self._typed.applied(None)
 
     def _take_entry(self, group: int, act: Act) -> None:
         unseen = act.index - self._highest[group] - 1
         if unseen < 0:
             return
         self._highest[group] = act.index
-        if not act.size and unseen <= _MAX_UNSEEN:
+        if unseen:
+            self._typed.applied(None)
+        if unseen <= _MAX_UNSEEN and (
+            not act.size or self._demo.keeps_keys(act.head, act.size)
+        ):
             return
         commands = self._demo.entry(act.head) if unseen <= _MAX_UNSEEN else []
         harmless = "SESSION", "TIME", *self._demo.reads
@@ -157,7 +181,7 @@ class Safety:
         if loss and {"kv", "register"} & set(self._stages):
             self.take_acts()
             if not self.is_load_disturbed:
-                self._report([Violation(0, 1, "", _READ_RULE, loss)])
+                self._report([Violation(0, 1, "", _READ_RULE, f"key {loss}")])
 
     def follow(self, request: Request) -> Callable[[Any], None]:
         """Call this before a typed command is sent. Pass the reply, or an
@@ -171,15 +195,14 @@ class Safety:
             PREFIX in " ".join(words) or name.startswith("FLUSH")
         ):
             self.is_load_disturbed = True
-        write = Write(words)
-        if name in self._demo.writes and words[1:]:
-            self._typed.in_flight.append(write)
+        is_write = name in self._demo.writes and words[1:]
+        write = self._typed.begin(words) if is_write else None
         written = self._typed.latest.get(key)
 
         def finish(reply: Any) -> None:
             node = request.node
             self.take_acts()
-            if write in self._typed.in_flight:
+            if write:
                 self._typed.end(write, reply)
             elif (
                 self._checks_prompt
@@ -188,6 +211,7 @@ class Safety:
                 and written is self._typed.latest.get(key)
                 and not isinstance(reply, RespError)
                 and reply not in (written.value, b"QUEUED")
+                and not (reply is None and written.may_expire)
             ):
                 seen = (
                     f"`{shlex.join(words)[:_MAX_TEXT]}` at node {node} "
@@ -203,9 +227,11 @@ class Safety:
         # Correct code may take a damaged last record for a torn one.
         for violation in violations:
             if not self.alarm and not self._cluster.is_damaged:
+                seen = violation.observed
                 self.alarm = (
-                    f"Safety rule broken at {time.strftime('%H:%M:%S')}: "
-                    f"{violation.expected}. Seen: {violation.observed}. "
+                    f"{seen[:1].upper()}{seen[1:]}. "
+                    f"Safety rule broken at {time.strftime('%H:%M:%S')} "
+                    f"(required: {violation.expected}). "
                     f"To find the bug, run `{self._grade(violation)}`."
                 )
                 self._on_alarm(self.alarm)

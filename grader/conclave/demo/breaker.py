@@ -189,8 +189,10 @@ class Breaker:
              "so the node is effectively cut off. If the node is the leader, "
              "clients get no replies until the node steps down or you type "
              "`heal`")
-        self._say(f"messages to and from node {node} take {delay_ms} ms longer"
-                  + late)
+        longer = f"{delay_ms} ms longer"
+        if self._cluster.pace.slow() > 1:
+            longer = f"longer ({delay_ms} ms at full speed)"
+        self._say(f"messages to and from node {node} take {longer}{late}")
 
     async def _withhold(self, words: List[str]) -> None:
         known = {one.name.lower(): one for one in known_messages()}

@@ -8,6 +8,7 @@ leader's death does not execute it twice.
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from dataclasses import dataclass
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set
 
@@ -15,6 +16,7 @@ from ..common import ports
 from ..common.patience import within
 from ..common.resp import BadReply, Connection, RespError, encode_command
 from .lab import LabDemo
+from .pace import Pace
 
 ANSWER_LIMIT_S = 10.0     # until we tell that nobody answers, unless told else
 _ATTEMPT_S = 1.5          # one node's chance
@@ -27,10 +29,14 @@ class NoAnswer(Exception):
 
 
 class Line:
-    """A connection to one address, opened anew whenever it broke."""
+    """A connection to one address, opened anew whenever it broke. With a
+    pace, its limits count the cluster's time."""
 
-    def __init__(self, address: str):
+    sent_bytes: "Counter[str]" = Counter()  # by all lines, to each address
+
+    def __init__(self, address: str, pace: Optional[Pace] = None):
         self.address = address
+        self._slow = pace.slow if pace else None
         self._lock = asyncio.Lock()   # one asks at a time
         self._connection: Optional[Connection] = None
 
@@ -50,7 +56,7 @@ class Line:
         """The same for commands that are sent together."""
         async with self._lock:
             try:
-                return await within(limit_s, self._ask(commands))
+                return await within(limit_s, self._ask(commands), self._slow)
             except (*BROKEN, asyncio.CancelledError):
                 self.close()      # or the next command would get this reply
                 raise
@@ -62,7 +68,9 @@ class Line:
             self._connection = await Connection.open(
                 *ports.split(self.address))
         connection = self._connection
-        await connection.send(b"".join(encode_command(*words) for words in commands))
+        data = b"".join(encode_command(*words) for words in commands)
+        Line.sent_bytes[self.address] += len(data)
+        await connection.send(data)
         return [await connection.reply() for _ in commands]
 
     def close(self) -> None:
@@ -125,15 +133,15 @@ class Follower:
     """Asks the leader, whoever that is."""
 
     def __init__(self, addresses: Dict[int, str], lab: LabDemo,
-                 server_for: Callable[[int], int], slow: int):
+                 server_for: Callable[[int], int], pace: Pace):
         self._lab = lab
+        self._pace = pace
         self._server_for = server_for
-        self._lines = {node: Line(address)
+        self._lines = {node: Line(address, pace)
                        for node, address in addresses.items()}
         self._ids = {address.rpartition(":")[2]: node   # by port
                      for node, address in addresses.items()}
-        self.limit_s = ANSWER_LIMIT_S * slow
-        self._attempt_s = _ATTEMPT_S * slow
+        self.limit_s = ANSWER_LIMIT_S
         self._whom = Whom(sorted(addresses), min(addresses))
         self._has_sessions = lab.sessions
         self._is_queueing = False     # after MULTI
@@ -160,6 +168,10 @@ class Follower:
             self._is_queueing = name == "MULTI"
         return reply
 
+    def leave_session(self) -> None:
+        """The next write opens a new session."""
+        self._session = 0
+
     async def _open_session(self) -> bool:
         if self._has_sessions and not self._session:
             opened = await self._insist(Request(["SESSION"]))
@@ -171,16 +183,15 @@ class Follower:
     async def ask_one(self, request: Request) -> Any:
         """What the request's node says, wherever the leader is. NoAnswer."""
         try:
-            return await self._lines[request.node].ask(2 * self._attempt_s,
+            return await self._lines[request.node].ask(2 * _ATTEMPT_S,
                                                        *request.words)
         except BROKEN:
             raise NoAnswer(f"node {request.node} does not answer") from None
 
     async def _insist(self, request: Request, *prefix: str) -> Any:
-        loop = asyncio.get_running_loop()
-        over_s = loop.time() + self.limit_s
+        over_s = self._pace.now_s() + self.limit_s
         last = f"there is no confirmed {self._lab.leader}"
-        while loop.time() < over_s:
+        while self._pace.now_s() < over_s:
             node = self._server_for(self._whom.node)
             if not node:              # Another group may have the key.
                 self._whom.next()
@@ -208,15 +219,16 @@ class Follower:
                 else:
                     return reply
             await asyncio.sleep(_PAUSE_S)
-        raise NoAnswer(f"no answer within {self.limit_s:g} s ({last})")
+        raise NoAnswer(
+            f"no answer within {self._pace.duration_text(self.limit_s)} ({last})")
 
     async def _attempt(self, node: int, words: Sequence[str], over_s: float) -> Any:
         """Waits for a Raft leader as long as it leads, and briefly for other nodes."""
         shared = self._lines[node]
-        line = Line(shared.address) if shared.is_busy else shared
-        left_s = over_s - asyncio.get_running_loop().time()
+        line = Line(shared.address, self._pace) if shared.is_busy else shared
+        left_s = over_s - self._pace.now_s()
         asking = asyncio.ensure_future(
-            line.ask(left_s if self._lab.is_elected else self._attempt_s, *words))
+            line.ask(left_s if self._lab.is_elected else _ATTEMPT_S, *words))
         try:
             while not asking.done():
                 if self._server_for(node) != node:

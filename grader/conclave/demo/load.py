@@ -1,6 +1,6 @@
 """The demo's load: a process of its own, so that the view stays alive.
 
-    python3 -m conclave.demo.load LAB CLIENTS SLOW HOST:PORT ...
+    python3 -m conclave.demo.load LAB CLIENTS PACE_FILE HOST:PORT ...
 
 Each client has a connection and a key. It writes a rising number to that key,
 the next one when the last has been acknowledged, and follows the leader. What
@@ -30,6 +30,7 @@ from . import convergence
 from .client import BROKEN, Line, Whom, is_error
 from .lab import LabDemo, filled, find
 from .load_key import LoadKey
+from .pace import Pace
 
 PREFIX = "load:"          # of the keys
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
@@ -49,7 +50,7 @@ class Writer:
         self._read = filled(load.lab.read_back, key=self.key.name)
         places = range(len(load.addresses))
         self._whom = Whom(places, number % len(places))
-        self._line = Line(load.addresses[self._whom.node])
+        self._line = Line(load.addresses[self._whom.node], load.pace)
 
     async def run(self) -> None:
         is_checked = False
@@ -61,7 +62,7 @@ class Writer:
 
     async def read_back(self) -> bool:
         """Returns whether a node has answered."""
-        patience = Patience(_READ_BACK_S * self._load.slow, _SILENCE_S)
+        patience = Patience(_READ_BACK_S, _SILENCE_S, self._load.pace.slow)
         while not patience.over():
             if await self._check():
                 return True
@@ -99,7 +100,7 @@ class Writer:
     async def _ask(self, *commands: Sequence[str]) -> List[Any]:
         """The replies before the first error."""
         try:
-            replies = await self._line.ask_all(_SILENCE_S * self._load.slow, commands)
+            replies = await self._line.ask_all(_SILENCE_S, commands)
         except BROKEN:
             self._whom.silent()
             await self._turn()
@@ -124,8 +125,8 @@ class Writer:
 class Load:
     """All clients, and what they measure."""
 
-    def __init__(self, lab: LabDemo, clients: int, slow: int, addresses: List[str]):
-        self.slow = slow
+    def __init__(self, lab: LabDemo, clients: int, pace: Pace, addresses: List[str]):
+        self.pace = pace
         self.lab = lab
         self.addresses = addresses
         # An earlier load's elements must not count as this one's.
@@ -189,8 +190,8 @@ def told(line: str) -> Dict[str, Any]:
     return facts if isinstance(facts, dict) else {}
 
 
-async def _main(lab: str, clients: int, slow: int, addresses: List[str]) -> None:
-    load = Load(find(_LABS, lab), clients, slow, addresses)
+async def _main(lab: str, clients: int, pace_file: str, addresses: List[str]) -> None:
+    load = Load(find(_LABS, lab), clients, Pace(pathlib.Path(pace_file)), addresses)
     loop = asyncio.get_running_loop()
 
     def end() -> None:
@@ -215,4 +216,4 @@ async def _main(lab: str, clients: int, slow: int, addresses: List[str]) -> None
 
 if __name__ == "__main__":
     reaper.die_with_parent(signal.SIGKILL)
-    asyncio.run(_main(sys.argv[1], int(sys.argv[2]), int(sys.argv[3]), sys.argv[4:]))
+    asyncio.run(_main(sys.argv[1], int(sys.argv[2]), sys.argv[3], sys.argv[4:]))

@@ -5,17 +5,17 @@ from __future__ import annotations
 
 import itertools
 import textwrap
-from typing import Any, Dict, List, Sequence, Tuple
+from typing import Any, Dict, List, Sequence, Set, Tuple
 
 from ..observed.frames import method_name
 from ..picture import picture, tables
-from ..picture.view import NodeView, ShardView, View
+from ..picture.view import MessageView, NodeView, ShardView, View
 from .client import Request
+from .cluster import DemoCluster
 from .looks import NO_EFFECT
-from .pace import Pace
 from .screen import Scene
 from .sight import Sight
-from .traffic import SHOWN_US, Traffic
+from .traffic import LINE_US, Traffic
 from .watch import Watch
 from .words import brief
 
@@ -27,19 +27,32 @@ _LINE_CHARACTERS = 12  # in a node's box
 
 class Pictures:
     def __init__(
-        self, watch: Watch, sight: Sight, traffic: Traffic, pace: Pace
+        self,
+        watch: Watch,
+        sight: Sight,
+        traffic: Traffic,
+        cluster: DemoCluster,
     ):
         self._watch = watch
         self._sight = sight
         self._traffic = traffic
-        self._pace = pace
+        self._cluster = cluster
+        self._messages: List[MessageView] = []  # of the picture being drawn
+        self._is_busy = False
         self._shards: Dict[int, Dict[int, bool]] = {}  # as last seen, by group
         self._moves: Dict[int, Tuple[int, int, int]] = {}  # from, to and when
 
     def draw(
-        self, scene: Scene, requests: Sequence[Request]
+        self,
+        scene: Scene,
+        requests: Sequence[Request],
+        began_us: int,
+        is_busy: bool,
     ) -> Dict[str, str]:
-        """SVG elements, by the name of their tab."""
+        """SVG elements, by the name of their tab. The nodes have been asked
+        since `began_us`. `is_busy` says that the cluster is under load."""
+        self._messages = self._traffic.messages(began_us, self._sight.now_us())
+        self._is_busy = is_busy
         groups = self._watch.groups
         if len(groups) == 1:
             name = (
@@ -114,6 +127,9 @@ class Pictures:
         view["has_tables"] = bool(
             view["has_logs"] or view["panels"] or self._watch.lab.commands
         )
+        # Without a leader, all links may be busy, and labels would overlap.
+        most = len(ids) * (len(ids) if self._watch.lab.leader else 2)
+        _limit_labels(view["messages"], 0 if self._is_busy else most)
         return picture.draw(view)
 
     def _view(self, scene: Scene, ids: Sequence[int]) -> View:
@@ -121,22 +137,18 @@ class Pictures:
         nodes = [self._node(scene, node, tails.get(node, {})) for node in ids]
         sides = (self._sight.said("sides") or [[0, []]])[-1][1]
         messages = [
-            message
-            for message in self._traffic.messages(self._sight.now_us())
+            message.copy()
+            for message in self._messages
             if set(message["link"]) <= set(ids)
         ]
-        # Without a leader, all links may be busy, and labels would overlap.
-        shown = (
-            messages if self._watch.lab.leader else messages[-2 * len(ids):]
-        )
         return View(
             nodes=nodes,
             delivered=[],
             clients=[],
             leader=0,
             has_tables=True,
-            messages=shown,
-            legend=self._legend(shown != messages),
+            messages=messages,
+            legend=self._legend(),
             sides=sides if len(sides) > 1 else [],
             cuts=sorted(scene.faults.having("cut")),
             link_notes=_link_notes(scene, {node: [node] for node in ids}),
@@ -144,23 +156,30 @@ class Pictures:
                 [panel.header, *panel.rows] for panel in scene.overview.panels
             ],
             has_logs=bool(tails),
+            is_busy=self._is_busy,
             log_notes=_log_notes(scene, nodes),
         )
 
-    def _legend(self, is_sample: bool) -> str:
-        if is_sample or self._sight.said("is_sample"):
+    def _legend(self) -> str:
+        if self._sight.said("is_sample"):
             return "Many messages: only a sample is shown."
-        if self._pace.link_ms:
-            return (
-                f"Dashed: in flight. Clocks at 1/{self._pace.slow} speed, "
-                f"links {self._pace.link_ms} ms."
-            )
-        seconds = SHOWN_US / 1e6
-        return f"Messages of the last {seconds:g} s. " + (
-            "Thin lines: heartbeats."
-            if self._watch.lab.is_elected
-            else "Dashed: not delivered."
-        )
+        if self._cluster.pace.slow() == 1:
+            seconds = LINE_US / 1e6
+            return f"Lines: messages of the last {seconds:g} s. Crossed: lost."
+        if self._watch.lab.is_elected and not self._is_busy:
+            return "Dots: messages in flight. Bars: election timers."
+        return "Dots: messages in flight. Crossed: lost."
+
+    def _countdown(self, node: int, role: str) -> Sequence[int]:
+        """A full bar is the longest election timeout."""
+        pace = self._cluster.pace
+        due_s = pace.campaign_s(node)
+        is_waiting = role in ("follower", "candidate")
+        if due_s is None or pace.slow() == 1 or not is_waiting:
+            return ()
+        due_us = int((due_s - self._cluster.proxy.offset_s) * 1e6)
+        longest_ms = self._cluster.config["election_max_ms"] * pace.slow()
+        return due_us - 1000 * longest_ms, due_us
 
     def _node(self, scene: Scene, node: int, tail: Dict[str, Any]) -> NodeView:
         role, entries = scene.role(node), tail.get("entries", [])
@@ -184,6 +203,7 @@ class Pictures:
             term=scene.health[node].term,
             lines=self._lines(scene, node),
             timer=(),
+            countdown_us=self._countdown(node, role),
             syncs=None,
             indexes=(),
             commit=tail.get("commit", 0),
@@ -238,7 +258,7 @@ class Pictures:
         view, groups = self._view(scene, scene.ids), self._watch.groups
         view["unit"], view["has_logs"], view["sides"] = "group", False, []
         self._follow_shards(scene)
-        if self._shards and not self._sight.said("is_sample"):
+        if self._shards and not self._is_busy:
             view["legend"] = "Small boxes: shards. Amber: frozen for a move."
         view["nodes"] = [self._group(scene, group) for group in groups]
         for message in view["messages"]:
@@ -291,6 +311,18 @@ class Pictures:
             log=(),
             commands=(),
         )
+
+
+def _limit_labels(messages: Sequence[MessageView], most: int) -> None:
+    """A link keeps the label of one message: the most important and latest."""
+    links: Set[Tuple[int, ...]] = set()
+    latest_first = reversed(messages)
+    for message in sorted(latest_first, key=lambda view: view["routine"]):
+        link = tuple(message["link"])
+        if link in links or len(links) == most:
+            message["label"] = ""
+        elif message["label"]:
+            links.add(link)
 
 
 def _cell_text(entry: str) -> str:

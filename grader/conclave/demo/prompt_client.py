@@ -39,7 +39,7 @@ class PromptClient:
         # For each command that the nodes list.
         self._is_write: Dict[str, bool] = {}
         self.follower = Follower(
-            watch.addresses, watch.lab, watch.server_for, cluster.pace.slow
+            watch.addresses, watch.lab, watch.server_for, cluster.pace
         )
         self.requests: Deque[Request] = deque(maxlen=_KEPT_REQUESTS)
 
@@ -115,6 +115,10 @@ class PromptClient:
 
     async def _send(self, request: Request) -> str:
         self.requests.append(request)
+        if request.words[0].upper() == "REQ":
+            # It may use the number of the prompt's next write, which would
+            # then be answered as a duplicate and never executed.
+            self.follower.leave_session()
         finish = self._safety.follow(request)
         reply: Any = RespError("LOST")
         try:

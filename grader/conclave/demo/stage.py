@@ -7,6 +7,7 @@ from typing import List
 from .cluster import DemoCluster
 from .commands import Commands
 from .conditions import Entry, NodeState, State
+from .lab import Story
 from .loading import LoadProcess
 from .looks import Looks
 from .watch import Watch
@@ -23,6 +24,9 @@ class LiveStage:
         self._load = load
         self._looks = looks
         self._commands = commands
+
+    def now_s(self) -> float:
+        return self._cluster.pace.now_s()
 
     def patience_s(self) -> float:
         return self._commands.leader_limit_s
@@ -50,7 +54,7 @@ class LiveStage:
         return State(nodes, self._load.facts(),
                      set(self._cluster.faults.having("cut")))
 
-    def repairs(self) -> List[str]:
+    def repairs(self, story: Story) -> List[str]:
         cluster = self._cluster
         slow = [node for node in cluster.ids
                 if cluster.nodes[node].sync_delay_ms]
@@ -58,6 +62,7 @@ class LiveStage:
                          and cluster.state(node) == state]
                         for state in ("down", "paused"))
         return [line for line, is_needed in (
+            ("speed full", story.needs_full_speed and cluster.pace.slow() > 1),
             ("heal", True), (f"resume {listed(paused)}", paused),
             (f"restart {listed(down)}", down),
             (f"disk {listed(slow)} 0", slow),

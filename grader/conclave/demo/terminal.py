@@ -55,6 +55,7 @@ class Front:
         self.complete: Callable[[str], List[str]] = lambda _: []
         # words with which the last one of a line may go on
         self._alarm = ""          # the red line
+        self.slowed: Callable[[], str] = lambda: ""  # such as "1/5 speed"
         self._is_asked = False    # whether the demo may end
         self._loop = asyncio.get_running_loop()
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
@@ -79,6 +80,10 @@ class Front:
         else:
             self.typed(self._decoder.decode(b"", True))
             self.ended()
+
+    @property
+    def _prompt_text(self) -> str:
+        return f"[{self.slowed()}] {PROMPT}" if self.slowed() else PROMPT
 
     def typed(self, text: str) -> None:
         raise NotImplementedError
@@ -160,7 +165,7 @@ class Plain(Front):
 
     def wants(self) -> None:
         if self._prompts:
-            self._put(PROMPT)
+            self._put(self._prompt_text)
 
 
 class Screen(Front):
@@ -238,11 +243,12 @@ class Screen(Front):
 
     def _prompt(self, width: int) -> "tuple[str, int]":
         """The line being typed, as much as fits, and where its cursor is."""
-        room = max(1, width - len(PROMPT) - 1)
+        prompt = self._prompt_text
+        room = max(1, width - len(prompt) - 1)
         start = max(0, self._editor.at - room)
         shown = self._editor.text[start:start + room]
-        return ((PROMPT + shown)[:width],
-                min(width - 1, len(PROMPT) + self._editor.at - start))
+        return ((prompt + shown)[:width],
+                min(width - 1, len(prompt) + self._editor.at - start))
 
     def close(self) -> None:
         if self._is_open:

@@ -3,54 +3,73 @@
 from __future__ import annotations
 
 from collections import OrderedDict, deque
-from typing import Deque, Dict, List, Sequence, Tuple
+from typing import Callable, Deque, Dict, List, NamedTuple, Sequence, Tuple
 
 from ..observed.frames import Frame, method_name
 from ..picture.messages import ROUTINE, Message, kinds_of
 from ..picture.progress import Progress
 from ..picture.view import MessageView
-from ..reports.lanes import Faults
+from ..reports.lanes import Link
 from .messages import KIT_MESSAGES
-from .pace import Pace
 
-SHOWN_US = 700_000  # a message that was too fast to be seen stays so long
-_REPLAY_US = 250_000  # and its dot takes so long
+LINE_US = 700_000  # so long, a line shows a message that was too fast to see
+_VISIBLE_US = 150_000  # the shortest flight that can be seen
+_SETTLE_US = 10_000  # for a node to act on a message
 _KEPT = 600  # messages
-# A granted PreVote would look like a second vote.
-_KIT = "PreVote", *(message.name for message in KIT_MESSAGES)
+_PRE_VOTE_REPLIES = {"granted": "would vote", "refused": "would not"}
+
+
+class _Flight(NamedTuple):
+    message: Message
+    label: str  # empty for a heartbeat and its reply
+    delay_us: int
+    is_lost_at_once: bool
+
+    @property
+    def is_visible(self) -> bool:
+        return self.delay_us >= _VISIBLE_US
 
 
 class Traffic:
-    def __init__(self, background: Sequence[str], pace: Pace, faults: Faults):
-        self._hidden = {*_KIT, *background}
-        self._pace = pace
-        self._faults = faults
-        self._recent: Deque[Message] = deque(maxlen=_KEPT)
-        self._vote_requests: OrderedDict[Tuple[int, int], Message] = (
-            OrderedDict()
-        )
+    def __init__(
+        self, background: Sequence[str], delay_ms: Callable[[Link], int]
+    ):
+        self._hidden = {*(kit.name for kit in KIT_MESSAGES), *background}
+        self._delay_ms = delay_ms
+        self._recent: Deque[_Flight] = deque(maxlen=_KEPT)
+        self._requests: OrderedDict[Tuple[int, int], Message] = OrderedDict()
+        # The latest term in which each node has campaigned or led.
+        self._terms: Dict[int, int] = {}
         self._grants: Deque[Tuple[Message, Message]] = deque(maxlen=_KEPT)
 
     def take(self, frame: Frame) -> None:
         name = method_name(frame.method)
         if frame.type not in ("REQUEST", "REPLY") or name in self._hidden:
             return
-        message = Message(
-            frame,
-            kinds_of(name)[frame.type == "REPLY"],
-            (frame.msg or {}).get("term", 0),
-            0,
-            False,
-        )
-        self._recent.append(message)
-        if message.kind == "RequestVote":
-            self._vote_requests[message.call] = message
-            if len(self._vote_requests) > _KEPT:
-                self._vote_requests.popitem(last=False)
-        elif (
-            message.call in self._vote_requests and message.label == "granted"
-        ):
-            self._grants.append((self._vote_requests[message.call], message))
+        kind = kinds_of(name)[frame.type == "REPLY"]
+        term = (frame.msg or {}).get("term", 0)
+        if kind in ("RequestVote", "AppendEntries"):
+            self._terms[frame.frm] = term
+        # A leader's PreVote only checks that it still has a majority.
+        is_check = kind == "PreVote" and term == self._terms.get(frame.frm)
+        message = Message(frame, kind, term, 0, is_check)
+        if message.is_request:
+            self._requests[message.call] = message
+            if len(self._requests) > _KEPT:
+                self._requests.popitem(last=False)
+        request = self._requests.get(message.call, message)
+        label = message.label
+        if request.is_leaders or label in self._hidden:
+            return
+        if request.kind == "RequestVote" and label == "granted":
+            self._grants.append((request, message))
+        if kind == "PreVoteReply":
+            label = _PRE_VOTE_REPLIES.get(label, label)
+        elif label in ROUTINE and request.label == "heartbeat":
+            label = ""
+        delay_us = 1000 * self._delay_ms(message.link)
+        is_lost = bool(frame.lost)
+        self._recent.append(_Flight(message, label, delay_us, is_lost))
 
     def votes(self, term: int, candidate: int) -> int:
         """Those that have reached it, and its own."""
@@ -70,58 +89,54 @@ class Traffic:
             }
         )
 
-    def messages(self, now_us: int) -> List[MessageView]:
-        """Of those that look the same, only the latest. Votes come last, so
-        that the winner's first entry does not replace their label."""
-        latest: Dict[object, MessageView] = {}
-        heartbeats = set()
-        for message in self._recent:
-            frame = message.frame
-            if message.kind == "AppendEntries" and not message.indexes:
-                heartbeats.add(message.call)
-            fate = (
-                "lost"
-                if frame.lost
-                else "delivered"
-                if frame.delivered_us
-                else "flying"
-            )
-            if fate != "flying" and now_us - frame.time_us > SHOWN_US:
-                continue
-            label = message.label
-            if fate == "lost" and label in ROUTINE:
-                continue  # The link's fault is drawn instead.
-            if label in self._hidden:
-                continue
-            is_routine, is_slow = label in ROUTINE, self._pace.slow > 1
-            if is_routine and message.call in heartbeats and not is_slow:
-                label = ""
-            view = MessageView(
-                link=message.link,
-                name="",
-                kind=message.kind,
-                label=label,
-                fields="",
-                late=False,
-                routine=is_routine,
-                fate=fate,
-                mark="",
-            )
-            if fate != "lost":
-                view["flight_us"] = self._flight_us(message)
-            latest.pop((message.link, label, fate), None)
-            latest[message.link, label, fate] = view
-        return sorted(
-            latest.values(),
-            key=lambda view: view["kind"] in kinds_of("RequestVote"),
-        )
+    def has_changed(self, since_us: int) -> bool:
+        """Whether a message with a label has left or arrived since then. Nodes
+        that were asked meanwhile may have answered for different moments."""
+        for flight in self._recent:
+            frame = flight.message.frame
+            latest_us = max([frame.time_us, *frame.delivered_us])
+            is_shown = flight.label and flight.is_visible
+            if is_shown and latest_us > since_us - _SETTLE_US:
+                return True
+        return False
 
-    def _flight_us(self, message: Message) -> Tuple[int, int]:
-        sent_us = message.frame.time_us
-        delay_ms = self._pace.link_ms + int(
-            self._faults.now.get(message.link, {}).get("delay_ms", 0)
-        )
-        if 1000 * delay_ms >= _REPLAY_US:
-            return sent_us, sent_us + 1000 * delay_ms
-        start_us = sent_us + _REPLAY_US * (1 if message.is_request else 2)
-        return start_us, start_us + _REPLAY_US
+    def messages(self, began_us: int, now_us: int) -> List[MessageView]:
+        """The nodes were asked between these two times. A message has a label
+        only if it was in flight all that time, or has just been lost."""
+        views = []
+        for flight in self._recent:
+            frame = flight.message.frame
+            age_us = now_us - frame.time_us
+            label = flight.label if flight.is_visible else ""
+            if frame.time_us > began_us:
+                continue
+            if frame.lost:
+                if not flight.is_lost_at_once:
+                    age_us -= flight.delay_us
+                if label and age_us < min(flight.delay_us, LINE_US):
+                    views.append(_view(flight, "lost", f"{label} (lost)"))
+                elif age_us < LINE_US:
+                    views.append(_view(flight, "lost", ""))
+            elif not flight.is_visible:
+                if age_us < LINE_US:
+                    views.append(_view(flight, "delivered", ""))
+            elif not frame.delivered_us:
+                view = _view(flight, "flying", label)
+                due_us = frame.time_us + flight.delay_us
+                view["flight_us"] = frame.time_us, due_us
+                views.append(view)
+        return views
+
+
+def _view(flight: _Flight, fate: str, label: str) -> MessageView:
+    return MessageView(
+        link=flight.message.link,
+        name="",
+        kind=flight.message.kind,
+        label=label,
+        fields="",
+        late=False,
+        routine=flight.label in ROUTINE,
+        fate=fate,
+        mark="",
+    )

@@ -16,6 +16,7 @@ from .client import BROKEN, Line, is_error
 from .cluster import group_of
 from .lab import LabDemo
 from .overview import NodeReport, Overview
+from .pace import Pace
 
 # What a lab's functions raise if a reply has another form than they expect.
 _MISFIT = AttributeError, LookupError, TypeError, ValueError
@@ -49,7 +50,7 @@ class Watch:
     is_up: Callable[[int], bool]  # whether a node can answer at all
     are_linked: Callable[[int, int], bool] = lambda one, other: True
     spares: Sequence[int] = ()  # nodes that start without a vote
-    slow: int = 1
+    pace: Pace = field(default_factory=Pace)
     health: Dict[int, Health] = field(default_factory=dict)
     overview: Overview = field(default_factory=Overview)
     keys: List[str] = field(default_factory=list)  # written last, latest first
@@ -103,19 +104,19 @@ class Watch:
             self._give_up(*self.lab.overview_commands)
 
     def _note_progress(self, node: int, new: Health) -> None:
-        old, now_s = self.health[node], asyncio.get_running_loop().time()
+        old, now_s = self.health[node], self.pace.now_s()
         is_behind = new.answers and new.applied < new.commit
         if not (self.lab.is_elected and is_behind):
             new.behind_s, new.is_stalled = 0.0, False
             return
         is_same = old.behind_s and old.applied == new.applied
         new.behind_s = old.behind_s if is_same else now_s
-        new.is_stalled = now_s - new.behind_s > _STALLED_S * self.slow
+        new.is_stalled = now_s - new.behind_s > _STALLED_S
         if new.is_stalled and not old.is_stalled:
             self.notices.append(
                 f"node {node} has committed entry {new.commit}, but has "
                 f"applied nothing after entry {new.applied} for "
-                f"{_STALLED_S * self.slow:g} s"
+                f"{self.pace.duration_text(_STALLED_S)}"
             )
 
     def may_send(self, words: Sequence[str]) -> bool:
@@ -214,7 +215,7 @@ class Watch:
             return True, None
         try:
             answer = await self._lines[node].ask(
-                _PROBE_S * self.slow, *self.lab.probe
+                _PROBE_S * self.pace.slow(), *self.lab.probe
             )
         except BROKEN:
             return False, None

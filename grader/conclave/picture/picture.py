@@ -108,6 +108,7 @@ def _ring(view: View) -> List[str]:
             *_dots(view["messages"], places, size), *notes,
             *(_node(one, places[one["id"]], sides.get(one["id"], ""), unit)
               for one in view["nodes"]), *badges, *labels,
+            *_countdowns(view["nodes"], places),
             *_shards(view["nodes"], places),
             text(complex(_WIDTH / 2, _height(view) - 11), legend, "dim small")]
 
@@ -130,7 +131,7 @@ def _dots(messages: Sequence[MessageView], places: Places,
         if "flight_us" in message:
             start, end = _arrow(message["link"], places, size)
             yield (f'<circle class="arrow dot {escape(message["kind"])}" '
-                   f'r="{7 if message["label"] else 4}" '
+                   f'r="{8 if message["label"] else 5}" '
                    f'{_motion(start, end, *message["flight_us"])}/>')
 
 
@@ -138,6 +139,18 @@ def _motion(start: complex, end: complex, left_us: int, due_us: int) -> str:
     return (f'data-from="{start.real:.0f}px {start.imag:.0f}px" '
             f'data-to="{end.real:.0f}px {end.imag:.0f}px" '
             f'data-left="{left_us}" data-due="{due_us}"')
+
+
+def _countdowns(nodes: Sequence[NodeView], places: Places) -> Iterator[str]:
+    """The page shrinks them."""
+    for node in nodes:
+        if node.get("countdown_us"):
+            full_us, empty_us = node["countdown_us"]
+            bar = Box(places[node["id"]] + 40.5j, 92 + 7j)
+            yield bar.rect(3, "countdown-track")
+            yield (f'<g class="countdown" data-node-id="{node["id"]}" '
+                   f'data-left="{full_us}" data-due="{empty_us}">'
+                   f"{bar.rect(3)}</g>")
 
 
 def _shards(nodes: Sequence[NodeView], places: Places) -> Iterator[str]:
@@ -226,11 +239,17 @@ def _messages(messages: Sequence[MessageView], places: Places,
     ends = {(link[0], link[1]): _arrow(link, places, _SIZES[unit])
             for link, *_ in wanted}
     taken = taken + [Box(end, 14 + 14j) for _, end in ends.values()]
-    quiet = {tuple(one["link"]): one["kind"] for one in messages
+    quiet = {tuple(one["link"]): one for one in messages
              if not one["label"] and tuple(one["link"]) not in ends}
-    arrows = [path(f"arrow quiet delivered {kind}",
-                   *_arrow(link, places, _SIZES[unit]))
-              for link, kind in quiet.items()]
+    arrows = []
+    for link, message in quiet.items():
+        start, end = _arrow(link, places, _SIZES[unit])
+        if message["fate"] == "lost":
+            arrows += [path("arrow quiet lost", start, end),
+                       *_tips("lost", start, end, True)]
+        else:
+            arrows.append(path(f"arrow quiet delivered {message['kind']}",
+                               start, end))
     labels = []
     for (sender, receiver), styles, label, count in wanted:
         start, end = ends[sender, receiver]
@@ -249,10 +268,7 @@ def _messages(messages: Sequence[MessageView], places: Places,
                        for aside in asides for share in shares), taken)
         taken.append(box)
         arrows.append(path(f"arrow {style}", start, end))
-        tips = [(-14 - 7j, 7j), (-14 + 7j, -7j)] if "lost" in styles \
-            else [(-12 - 6j, 0j), (-12 + 6j, 0j)]
-        arrows += [path(f"arrow tip {style}", end + ahead * one,
-                        end + ahead * other) for one, other in tips]
+        arrows += _tips(style, start, end, "lost" in styles)
         labels.append(button(
             f"message {style}", f"{sender}>{receiver}",
             f"from {unit} {sender} to {unit} {receiver}: {label}"
@@ -266,6 +282,16 @@ def _messages(messages: Sequence[MessageView], places: Places,
                 + Box(corner, 12 + 9 * len(str(count)) + 21j).rect(10, "badge")
                 + text(corner, count, "inverse small") + "</g>")
     return arrows, labels
+
+
+def _tips(style: str, start: complex, end: complex,
+          is_lost: bool) -> List[str]:
+    """An arrow ends in a head, or in a cross."""
+    ahead = (end - start) / abs(end - start)
+    strokes = [(-14 - 7j, 7j), (-14 + 7j, -7j)] if is_lost \
+        else [(-12 - 6j, 0j), (-12 + 6j, 0j)]
+    return [path(f"arrow tip {style}", end + ahead * one, end + ahead * other)
+            for one, other in strokes]
 
 
 def _freest(boxes: Iterator[Box], taken: Sequence[Box]) -> Box:

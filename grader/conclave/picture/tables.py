@@ -11,6 +11,7 @@ from .view import NodeView, View
 
 WIDTH = 480
 _CELLS_X, _CELLS_WIDTH = 44, 336
+_BAR_WIDTH = 316
 _INDEX_XS = 402, 453  # of nextIndex and matchIndex
 _MIN_COLUMNS, _MAX_COLUMNS = 4, 12
 _LINE_CHARACTERS = 48
@@ -22,7 +23,8 @@ _Row = Tuple[int, str]  # a height, and elements that are centered on y = 0
 
 def draw(view: View) -> Tuple[int, List[str]]:
     """The height and the elements."""
-    rows = list(_logs(view)) if view["has_logs"] else []
+    logs = _log_bars if view.get("is_busy") else _logs
+    rows = list(logs(view)) if view["has_logs"] else []
     for panel in view["panels"]:
         rows += _panel(panel)
     rows += _clients(view)
@@ -36,6 +38,22 @@ def draw(view: View) -> Tuple[int, List[str]]:
 
 def _last_index(node: NodeView) -> int:
     return node["log"][-1][1] if node["log"] else node["base"]
+
+
+def _log_bars(view: View) -> Iterator[_Row]:
+    longest = max(1, *map(_last_index, view["nodes"]))
+    yield 24, text(0, "node", "left dim small") + text(
+        WIDTH, "last index", "right dim small")
+    for node in view["nodes"]:
+        width = _BAR_WIDTH * _last_index(node) / longest
+        term = node["log"][-1][2] if node["log"] else 0
+        yield 50, "".join([
+            f'<g class="row {escape(node.get("style") or node["role"])}">',
+            text(20, node["id"], "large bold role"),
+            Box(_CELLS_X + width / 2, width + 30j).rect(
+                6, f"log-bar term{term % _TERM_COLORS}"),
+            text(WIDTH, f"{_last_index(node):,}", "right large"), "</g>"])
+    yield from _notes("Bars: each log's length. Colour: its last term.")
 
 
 def _logs(view: View) -> Iterator[_Row]:

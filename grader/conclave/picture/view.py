@@ -15,6 +15,7 @@ class ShardView(NamedTuple):
 class _NodeOptions(TypedDict, total=False):
     style: str                    # a CSS class besides the role
     badge: str                    # a fault, below the box
+    countdown_us: Sequence[int]   # when its moving bar is full, and empty
     shards: Sequence[ShardView]
     ineffective: Sequence[int]    # the indexes of writes that changed no key
 
@@ -51,6 +52,7 @@ class MessageView(_MessageOptions):
 
 class _Options(TypedDict, total=False):
     unit: str                    # what a box stands for, if not a "node"
+    is_busy: bool                # entries come too fast to be read
     legend: str                  # replaces the line below the ring
     link_notes: Sequence[Tuple[int, int, str]]  # such as a link's added delay
     log_notes: Sequence[str]     # they replace nextIndex and matchIndex

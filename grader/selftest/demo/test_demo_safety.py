@@ -30,7 +30,7 @@ def entry(*commands):
 
 
 class RedLine(unittest.TestCase):
-    def start(self):
+    def start(self, lab="kv"):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.path, self.applied = pathlib.Path(directory.name), {1: 0, 2: 0}
@@ -44,7 +44,7 @@ class RedLine(unittest.TestCase):
         )
         self.safety = Safety(
             SimpleNamespace(stages=STAGES),
-            find(ROOT / "labs", "kv"),
+            find(ROOT / "labs", lab),
             cluster,
             lambda _: None,
         )
@@ -69,7 +69,8 @@ class RedLine(unittest.TestCase):
             self.safety.take_frame(record.frames[-1])
         self.assertRegex(
             self.safety.alarm,
-            "term 4 .*`grader/grade election persistence --submission /mine`",
+            "^Node 1 acted as the leader of term 4 .*"
+            "`grader/grade election persistence --submission /mine`",
         )
 
     @mock.patch.multiple(_running, _NEAR=10, _MAX_FILE_BYTES=2_000)
@@ -124,6 +125,41 @@ class RedLine(unittest.TestCase):
                         alarms += 1
                         break
         self.assertGreater(alarms, 10)
+
+    def write(self, words, data, reply):
+        finish = self.safety.follow(Request(words.split()))
+        self.apply(1, entry(data))
+        finish(reply)
+
+    def test_a_counter_may_vanish_only_if_it_can_have_an_expiry_time(self):
+        for earlier, reply, is_broken in (
+            (None, None, True), (21, None, False), (21, b"7", True),
+        ):
+            self.start()
+            if earlier:
+                self.apply(1, entry(command(earlier, b"n")))
+            for count in 1, 2:
+                self.write("incr n", command(18, b"n"), count)
+            self.safety.follow(Request(["get", "n"]))(reply)
+            self.assertEqual(bool(self.safety.alarm), is_broken, earlier)
+
+    def test_a_shard_move_keeps_the_checks_on(self):
+        for data, is_broken in (
+            (struct.pack("<BQBBQ", 3, 0, 2, 9, 4) + bytes(99), True),
+            (entry(command(1, bytes(1025))), True),
+            (entry(command(20, bytes(1025), value=bytes(48))), True),
+            (entry(command(16, b"a", value=bytes(1072))), False),
+            (entry(command(16, b"a", value=bytes(48)), bytes(1024)), False),
+        ):
+            for is_typed in False, True:
+                self.start("sharding")
+                self.write("set a 1", command(16, b"a", value=b"1"), b"OK")
+                self.apply(1, data)
+                if is_typed:
+                    self.safety.follow(Request(["get", "a"]))(None)
+                else:
+                    self.safety.take_loss("load:0 was missing after 7")
+                self.assertEqual(bool(self.safety.alarm), is_broken, data[:20])
 
     def test_the_loads_loss_counts_unless_another_client_wrote_its_key(self):
         own = entry(command(1, b"load:0"), command(16, b"load:0", value=b"7"))

@@ -11,7 +11,18 @@ from demo_truth import WatchedDemo
 from full_run import IS_FULL
 from store_client import wait_until
 
-SLOW = 10
+SLOW = 12
+COMMANDS = [
+    "set {k} {n}", "incr {k}", "incrby {k} {n}", "del {k}", "del {o} {k}",
+    "incr {k}; pexpire {k} 20; incr {k}; sleep 0.03", "pexpire {k} {n}",
+    "set {k} {n} px {n}", "set {k} {n} keepttl", "set {k} {n} nx",
+    "getex {k} px {n}", "getdel {k}", "getset {k} {n}", "append {k} {n}",
+    "decr {k}", "mset {o} 1 {k} {n}", "rename {o} {k}", "copy {o} {k} replace",
+    "setrange {k} 0 {n}", "cas {k} {n} 7", "set {k} " + "long" * 20,
+    "multi; incr {k}; get {k}; exec", "multi; set {k} {n}; discard",
+    "@1 set {k} {n}", "set {k} {n} &", "req {n} {n} incr {k}",
+    "persist {k}", "flushall", "snapshot",
+]
 
 
 class Truth(unittest.TestCase):
@@ -106,9 +117,7 @@ class Truth(unittest.TestCase):
 
     def test_slow_motion_really_holds_messages(self):
         demo = self.start("--slow", "2")
-        self.assertIn(
-            "cannot run in slow motion", demo.do("story 4", "set a 1")
-        )
+        self.assertIn("runs at 1/2 speed", demo.do("set a 1", "status"))
         wait_until(
             lambda: "flying" in demo.page["pictures"]["Cluster"],
             "one is in flight",
@@ -119,5 +128,22 @@ class Truth(unittest.TestCase):
                 int(words[1]) - sent_us.get(words[2], 0)
                 for words in demo.record("D")
             ),
-            230_000,
+            190_000,
         )
+        demo.type("story 4")
+        demo.until("^> speed full")
+
+    def test_generated_commands_raise_no_alarm_on_correct_code(self):
+        demo, rng = self.start("--nodes", "1"), random.Random(1)
+        lines = []
+        for _ in range(6000 if IS_FULL else 600):
+            key, other = rng.choices(["a", "b", "get", "''", "'a b'"], k=2)
+            lines += rng.choice(COMMANDS).format(
+                k=key, o=other, n=rng.randint(1, 9)
+            ).split("; ") + [f"get {key}"]
+        self.assertNotRegex(demo.do(*lines), "Safety rule|unknown command")
+
+    def test_a_typed_req_does_not_use_up_the_prompts_next_request(self):
+        demo = self.start("--nodes", "1")
+        said = demo.do("set a 1", "req 1 2 set b 2", "set a 3", "get a")
+        self.assertRegex(said, r'\n"3" .*$')

@@ -5,16 +5,18 @@
 const sources = new WeakMap();
 
 /**
- * Animates a message's dot, or a shard.
- * @param {SVGElement} dot
+ * Animates a message's dot, a shard or a timer bar.
+ * @param {SVGElement} element
  * @param {number} nowUs
  */
-function move(dot, nowUs) {
-  const { from, to, left, due } = dot.dataset;
-  dot.animate({ translate: [String(from), String(to)], opacity: [1, 1] }, {
+function animate(element, nowUs) {
+  const { from, to, left, due } = element.dataset;
+  const timing = {
     delay: (Number(left) - nowUs) / 1000,
     duration: (Number(due) - Number(left)) / 1000,
-  });
+  };
+  if (from && to) element.animate({ translate: [from, to], opacity: [1, 1] }, timing);
+  else element.animate({ scale: ["1 1", "0 1"] }, { ...timing, fill: "both" });
 }
 
 /**
@@ -33,7 +35,7 @@ function update(svg, wanted, nowUs) {
     if (present && sources.get(present) === markups[index]) continue;
     sources.set(element, markups[index]);
     svg.insertBefore(element, present);
-    if (element.matches("[data-from]")) move(/** @type {SVGElement} */ (element), nowUs);
+    if (element.matches("[data-due]")) animate(/** @type {SVGElement} */ (element), nowUs);
     if (element.matches(".message")) { // Only the playground can act on a message.
       element.removeAttribute("tabindex");
       element.setAttribute("role", "img");
