@@ -203,6 +203,13 @@ class Planning(WithDeadlines):
             "03-01.*most_free_days 2.*03-10.*closed_after_days 0")
         self.assertEqual(doubts.about_course(plan), [])
 
+    def test_a_deadline_without_a_penalty_takes_no_slip_days(self):
+        for line, most in (("most_percent = 0", 0), ("percent_a_day = 0", 0),
+                           ("most_percent = 5", None)):
+            plan = self.course(f"[lab election]\n{LAST}{line}\n")
+            late = plan.late_of(plan.labs["election"])
+            self.assertEqual(late.get("most_free_days"), most, line)
+
     def test_a_test_that_only_the_last_deadline_drops_gets_a_warning(self):
         for line, count in (("drop = one_vote_*", 1), ("drop = A", 0),
                             ("drop_hidden = drawn_ballots", 1)):

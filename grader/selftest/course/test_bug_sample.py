@@ -13,25 +13,38 @@ from conclave.course import discover
 from full_run import IS_FULL, fixed_sample
 from paths import ROOT
 
-SLOW = 25
+SLOW = 35
 BUGS, VARIANTS = (30, 6) if IS_FULL else (12, 2)
+# For each module of checks that the labs share: bugs that escape if it breaks.
+GUARDS = {
+    "_durations.py": ["overdue-in-32-bits"],
+    "_handover.py": ["late-success-counted"],
+    "_load.py": ["own-sync-counts-only-when-idle"],
+    "_outages.py": ["proposal-stops-waiting", "pauses-after-full-disk"],
+}
 
 
 class Sample(unittest.TestCase):
-    def check(self, kind, count, summary, *options):
+    def check(self, kind, count, summary, *options, also=()):
         names = [one.name for one in planted.load_all(
                      ROOT / "solution", discover.load_all(ROOT / "labs"))
                  if isinstance(one, kind) and one.changes]
-        sample = ",".join(fixed_sample(names, count))
+        sample = sorted({*fixed_sample(names, count), *also})
+        count = len(sample)
         done = subprocess.run(
-            [sys.executable, "grader/grade", "--bug", sample, "--no-prices",
-             "--world", "sim", *options], cwd=ROOT, text=True,
+            [sys.executable, "grader/grade", "--bug", ",".join(sample),
+             "--no-prices", "--world", "sim", *options], cwd=ROOT, text=True,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertIn(f"{count} of {count} {summary}", done.stdout)
 
     def test_seeded_bugs_are_caught(self):
-        self.check(planted.Bug, BUGS, "bugs are caught")
+        self.check(planted.Bug, BUGS, "bugs are caught",
+                   also=sum(GUARDS.values(), []))
+
+    def test_each_module_of_shared_checks_has_a_bug_in_the_sample(self):
+        shared = ROOT.glob("grader/conclave/language/_[a-z]*.py")
+        self.assertCountEqual([path.name for path in shared], GUARDS)
 
     def test_safety_tests_can_keep_all_of_their_seeds(self):
         """Only the second seed of any_damage finds this bug."""
