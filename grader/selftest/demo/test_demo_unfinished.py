@@ -107,7 +107,10 @@ class Unfinished(unittest.TestCase):
         self.assertEqual(client.ask("SET", "k", "1"), ("+", "OK"))
         for command, step in UNWRITTEN.items():
             kind, text = client.once(*command.split())
-            self.assertEqual((kind, text.split()[-1]), ("-", step), command)
+            error, *_, named = text.split()
+            self.assertEqual(
+                (kind, error, named), ("-", "UNFINISHED", step), command
+            )
         self.assertEqual(client.ask("GET", "k"), ("$", "1"))
         client.stream.close()
 

@@ -40,12 +40,14 @@ def reference(flavour="release", compiler="", build=BUILD, lab="election"):
     return folder / "sim", folder / "ref" / f"node-{lab}.so"
 
 
-def holds(case, lab, function, seeds, replaced=()):
-    """A scenario must pass in the simulated world, on the reference of a lab.
+def holds(case, lab, function, seeds, replaced=(), code=None):
+    """A scenario must pass in the simulated world, on the reference of a lab,
+    or on the shared object `code`.
     replaced: rules that do not hold there."""
     if not (ROOT / "solution").is_dir():
         raise unittest.SkipTest("solution/ is missing")
-    sim, code = reference(lab=lab)
+    sim, solution = reference(lab=lab)
+    code = code or solution
     folder, = (ROOT / "labs").glob(f"*-{lab}")
     has_raft = "election" in discover.stages_of(folder.parent, folder.name)
     for seed in seeds:

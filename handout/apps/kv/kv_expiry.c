@@ -4,9 +4,12 @@
 #include "kv_expiry.h"
 
 #include "kv_clock.h"
-#include "node.h"
 
 #define INVALID "ERR invalid expire time in '%s' command"
+
+/* Redis refuses a TTL that overflows when it is added to the present time. This
+ * uses a fixed time, in 2001, so that a retry is judged like its first attempt. */
+#define MAX_TTL_MS (INT64_MAX - 1000000000000)
 
 /* How a time is written. */
 struct unit {
@@ -18,7 +21,6 @@ struct unit {
 static const char *read_time(struct bytes word, struct unit unit,
                              struct kv_expiry *expiry)
 {
-    int64_t now_ms = node_wall_us() / 1000;
     int64_t count;
 
     if (word_to_int(word, &count) != OK)
@@ -26,10 +28,11 @@ static const char *read_time(struct bytes word, struct unit unit,
     if (count > INT64_MAX / unit.ms || count < INT64_MIN / unit.ms)
         return INVALID;
     int64_t left_ms = count * unit.ms;
-    if (!unit.is_point && left_ms > INT64_MAX - now_ms)
+    if (!unit.is_point && left_ms > MAX_TTL_MS)
         return INVALID;
     if (unit.is_point) {
-        now_ms = kv_wall_offset_ms(); /* first: it may set the state's time */
+        /* This call comes first, because it may set the state's time. */
+        int64_t now_ms = kv_wall_offset_ms();
         now_ms += (int64_t)kv_now_ms();
         left_ms = left_ms > 0 ? left_ms - now_ms : -1;
     }

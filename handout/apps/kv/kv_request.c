@@ -26,12 +26,17 @@ size_t kv_stored_length(struct bytes key)
 }
 
 /* Older kits could store a value under a key that is too long. Such a key can be
- * read and deleted. A KV_CHECK stores nothing, so it may name any key. */
-static bool may_name_long_key(enum kv_op op, struct bytes key)
+ * read and deleted. A session cannot delete it, because the retry would be refused.
+ * A KV_CHECK stores nothing, so it may name any key. */
+static bool may_name_long_key(const struct kv_command *command,
+                              struct bytes key)
 {
+    enum kv_op op = command->op;
+    bool is_plain_del = op == KV_DEL && command->session == 0;
+
     if (key.len > KV_MAX_ENCODED_KEY_BYTES)
         return false;
-    return op == KV_CHECK || ((KV_IS_READ(op) || op == KV_DEL) &&
+    return op == KV_CHECK || ((KV_IS_READ(op) || is_plain_del) &&
                               pairs_count() > 0 && pair_find(key));
 }
 
@@ -45,8 +50,7 @@ const char *kv_check_limits(const struct kv_command commands[], uint32_t count,
 
         for (uint32_t k = 0; k < command->key_count; k++) {
             struct bytes key = command->keys[k];
-            if (key.len > KV_MAX_KEY_BYTES &&
-                !may_name_long_key(command->op, key))
+            if (key.len > KV_MAX_KEY_BYTES && !may_name_long_key(command, key))
                 return KV_KEY_TOO_LONG;
             len += key.len + 2;
         }

@@ -5,6 +5,10 @@
 
 #include "kv_pairs.h"
 #include "resp.h"
+#include "session.h"
+
+/* A store may keep its sessions without this function. */
+#pragma weak session_look
 
 /* The kind with which each command succeeds. KV_GET has two, and is not listed. */
 static const struct {
@@ -34,12 +38,25 @@ static bool may_be_missing(struct bytes key, uint64_t old_version)
     return !pair || pair->version > old_version;
 }
 
+/* Whether the table of sessions shows that the request has been executed. */
+static bool is_recorded(const struct kv_command *command)
+{
+    struct buf stored = {0};
+    enum session_verdict verdict = SESSION_UNKNOWN;
+
+    if (session_look)
+        verdict = session_look(command->session, command->sequence, &stored);
+    buf_free(&stored);
+    return verdict == SESSION_REPEATED || verdict == SESSION_OLD;
+}
+
 void kv_stub_mark(const struct kv_command *command,
                   const struct kv_answer *answer, uint64_t old_version,
                   uint8_t *kind)
 {
     enum kv_op op = command->op;
     bool is_refusal = answer->kind > KV_VALUES;
+    bool in_session = command->session > 0 && !KV_IS_READ(op);
     bool expires = command->expires_in_ms > 0 &&
                    command->expires_in_ms != KV_KEEP_EXPIRY;
 
@@ -48,10 +65,10 @@ void kv_stub_mark(const struct kv_command *command,
     if (op == KV_EXPIRE && answer->kind == KV_NOTHING && pairs_time_ms() > 0 &&
         may_be_missing(command->keys[0], old_version))
         return;
-    if (answer->kind != ops[op].kind)
-        *kind = command->session > 0 && !KV_IS_READ(op)
-                    ? KV_UNWRITTEN_SESSIONS
-                    : (uint8_t)(KV_UNWRITTEN + op);
+    if (in_session && answer->kind == KV_NOTHING && !is_recorded(command))
+        *kind = KV_UNWRITTEN_SESSIONS;
+    else if (!in_session && answer->kind != ops[op].kind)
+        *kind = (uint8_t)(KV_UNWRITTEN + op);
     else if (expires && pairs_time_ms() == 0) /* no entry has the timestamp 0 */
         *kind = KV_UNWRITTEN_EXPIRY;
 }
@@ -73,15 +90,15 @@ bool kv_stub_reply(int kind, struct buf *out)
     int op = kind - KV_UNWRITTEN;
 
     if (kind == KV_UNWRITTEN_SESSIONS)
-        resp_error(out, "ERR this store cannot execute that command in a "
-                        "session yet; see step kv/10a");
+        resp_error(out, "UNFINISHED this store cannot execute that command in "
+                        "a session yet; see step kv/10a");
     else if (kind == KV_UNWRITTEN_EXPIRY)
-        resp_error(out, "ERR the key was written, but this store does not "
-                        "expire keys yet; see step kv/4a");
+        resp_error(out, "UNFINISHED the key was written, but this store does "
+                        "not expire keys yet; see step kv/4a");
     else if (op > 0 && op < KV_TICK && ops[op].name)
         resp_error(out,
-                   "ERR %s is not implemented yet, or its reply has the wrong "
-                   "kind; see step kv/%s",
+                   "UNFINISHED %s is not implemented yet, or its reply has "
+                   "the wrong kind; keys may have changed; see step kv/%s",
                    ops[op].name, ops[op].step);
     else
         return false;

@@ -5,6 +5,13 @@
  * were another command. Clients would take that for 0 or OK. The kit therefore marks
  * each answer whose kind does not fit its command, and replies with an error that
  * names the step. A finished store's answers are never marked.
+ *
+ * The entry has been applied by then, and may have changed keys. The error is therefore
+ * UNFINISHED, and not ERR, which promises that nothing was done.
+ *
+ * A write in a session gets the stored answer of the first request with its number.
+ * That may have been another command, so its kind proves nothing. Such an answer is
+ * marked only if it is KV_NOTHING and the table of sessions lacks the request.
  */
 #ifndef CONCLAVE_KV_STUB_H
 #define CONCLAVE_KV_STUB_H

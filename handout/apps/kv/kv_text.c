@@ -27,7 +27,6 @@
 #include "co.h"
 #include "kv.h"
 #include "kv_ask.h"
-#include "kv_stub.h"
 #include "node.h"
 #include "raft.h"
 #include "text.h"
@@ -94,8 +93,7 @@ static void put_answer(const struct client_request *request,
 {
     struct buf *out = request->reply;
 
-    switch ((int)answer->kind) {
-    case KV_UNWRITTEN_EXPIRY: /* the check of step kv/1a sets such a key */
+    switch (answer->kind) {
     case KV_DONE:
         text_line(out, "OK %" PRIu64, answer->version);
         break;

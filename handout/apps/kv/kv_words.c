@@ -13,6 +13,7 @@
 
 #define SYNTAX       "ERR syntax error"
 #define NOT_A_NUMBER "ERR value is not an integer or out of range"
+#define NO_VERSION   (KV_ANY_VERSION - 2) /* no key ever has it */
 
 struct kv_command *kv_add(struct kv_ask *ask, struct kv_list *list,
                           enum kv_op op, const struct bytes *keys, int count)
@@ -117,13 +118,18 @@ static const char *read_set_options(struct kv_ask *ask, int from,
 }
 
 /* A value whose time is over is as good as written and removed, if it may be
- * written. */
+ * written. A session stores one answer per request, so there the condition must not
+ * be a command of its own: NX only asks for the key's version, and XX only deletes. */
 static void add_past(struct kv_ask *ask, struct kv_list *list,
                      const struct set_options *options)
 {
     struct kv_command *check;
 
-    if (options->must_be_new || options->must_be_there) {
+    if (ask->session > 0 && options->must_be_new) {
+        kv_add(ask, list, KV_CAS, ask->argv + 1, 1)->version = NO_VERSION;
+        return;
+    }
+    if (ask->session == 0 && (options->must_be_new || options->must_be_there)) {
         check = kv_add(ask, list, KV_CHECK, ask->argv + 1, 1);
         check->version = options->must_be_new ? 0 : KV_ANY_VERSION;
         check->amount = 1;
@@ -152,6 +158,31 @@ static const char *read_set(struct kv_ask *ask, struct kv_list *list)
     command->expires_in_ms = options.has_no_time ? KV_KEEP_EXPIRY
                                                  : options.expiry.in_ms;
     return NULL;
+}
+
+/* In a session, the answer may be that of an earlier attempt. The expiry may have
+ * been past for only one of the two, so this accepts the answers of both forms. */
+static void reply_set(const struct kv_ask *ask, struct wire_in *answers,
+                      struct buf *out)
+{
+    if (ask->session == 0) {
+        kv_reply_set(ask, answers, out);
+        return;
+    }
+    struct kv_answer answer = get_kv_answer(answers);
+    struct set_options options = {0};
+    struct kv_ask copy = *ask;
+    bool is_done = true;
+
+    (void)read_set_options(&copy, 3, &options);
+    if (answer.kind == KV_WRONG_VERSION)
+        is_done = options.must_be_new && answer.version == 0;
+    else if (answer.kind != KV_DONE && options.must_be_there)
+        is_done = answer.number > 0; /* keys that KV_DEL removed */
+    if (is_done)
+        resp_simple(out, "OK");
+    else
+        kv_put_null(ask, out);
 }
 
 static const char *read_setnx(struct kv_ask *ask, struct kv_list *list)
@@ -284,7 +315,7 @@ static void reply_size(const struct kv_ask *ask, struct wire_in *answers,
 
 const struct kv_word kv_words[] = {
     {"get", 2, 2, {1, 1, 1}, false, KV_GET, read_keys, kv_reply_value},
-    {"set", 3, 0, {1, 1, 1}, true, 0, read_set, kv_reply_set},
+    {"set", 3, 0, {1, 1, 1}, true, 0, read_set, reply_set},
     {"mget", 2, 0, {1, -1, 1}, false, KV_MGET, read_keys, kv_reply_values},
     {"mset", 3, 0, {1, -1, 2}, true, 0, read_mset, kv_reply_done},
     {"msetnx", 3, 0, {1, -1, 2}, true, 0, read_mset, kv_reply_whether},

@@ -22,12 +22,14 @@ async def set_everywhere(c: Cluster) -> None:
     node = await leader(c)
     client = await c.text(node)
     versions = [await text.version(c, client, line, b"x")
-                for line in ("set a 0 1", "set b 3600 1", "set a 0 1")]
+                for line in ("set a 0 1", "set b 0 1", "set a 0 1")]
     c.check(versions == list(range(versions[0], versions[0] + 3)), node=node,
             expected="three SETs reply with three consecutive versions",
             observed=f"the versions are {versions}",
             hint="Execute a SET only when its entry is applied. It takes one "
                  "version from last_version, which write_pair does for you.")
+    # Before step 4a, this writes the key but returns an error.
+    await client.cmd("set b 3600 1", b"x")
     await same_place(c)
     for replica in c.ids:
         info = await c.cmd(replica, "INFO", "Keyspace")
