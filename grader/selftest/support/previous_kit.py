@@ -32,13 +32,23 @@ def released_tree(commit):
     return tree
 
 
-def previous_node(lab):
-    tree = released_tree(COMMIT)
+def _build(commit, *targets):
+    tree = released_tree(commit)
     with open(tree / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(
-            ["make", "-s", f"node-{lab}", "STAGES=solution", "BUILD=build",
+            ["make", "-s", *targets, "STAGES=solution", "BUILD=build",
              "FLAVOUR=release", "CFLAGS=-Og -g0"], cwd=tree,
             env={**os.environ, "MAKEFLAGS": ""},
             stdout=subprocess.DEVNULL, check=True)
-    return tree / "build/release/labs" / f"node-{lab}"
+    return tree / "build/release"
+
+
+def previous_node(lab):
+    return _build(COMMIT, f"node-{lab}") / "labs" / f"node-{lab}"
+
+
+def released_simulator(kit):
+    """A kit's simulator, and its reference store as a shared object."""
+    built = _build(WITH_COURSE_FILES[kit], "sim", "node-kv.so")
+    return built / "sim", built / "labs/node-kv.so"

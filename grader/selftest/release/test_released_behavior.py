@@ -1,0 +1,160 @@
+"""Today's reference store replies as those of the last two releases did,
+except for the corrections that are listed here.
+
+Each store runs in its own kit's simulator, and gets the same generated
+requests at the same virtual times.
+
+    make test-all ARGS=released_behavior
+    KITS="1.9 1.10" SEEDS=100 make test-all ARGS=released_behavior
+"""
+
+import collections
+import os
+import random
+import re
+import sys
+import unittest
+
+from conclave.course.spec import kit_order
+from expiring_commands import KEYS, STEP_S, ExpiringCommands
+from full_run import only_in_full_run
+from previous_kit import WITH_COURSE_FILES, released_simulator
+from redis_words import VALUES, as_array
+from sim_world import World, reference
+
+KITS = os.environ.get("KITS", "").split() or list(WITH_COURSE_FILES)[-2:]
+SEEDS = int(os.environ.get("SEEDS", 40))
+STEPS = 300
+SESSIONS = 3  # Their numbers are 1 to 3.
+TOLERANCE_MS = 50
+
+Step = collections.namedtuple("Step", "client words data")
+# The kits from `first` to `last` reply `old` to `request`. These two and `new`
+# are patterns. If the stores' states may differ afterward, the run ends.
+Correction = collections.namedtuple(
+    "Correction", "title first last request old new ends_run")
+CORRECTIONS = (
+    Correction("a retried SET whose EXAT or PXAT has passed gets its reply",
+               "1.11", "1.11", rb"req \d+ \d+ set .* (ex|px)at ",
+               rb"-ERR .* see step kv/10a", rb"\+OK", False),
+    Correction("REQ accepts SET with NX or XX and a past EXAT or PXAT",
+               "1.0", "1.11",
+               rb"req \d+ \d+ set (?=.* [nx]x\b).* (ex|px)at ",
+               rb"-ERR REQ does not take",
+               rb"\+OK|\$-1|-NOSESSION|-OLDSEQUENCE", True),
+)
+
+
+def text_step(rng):
+    name = rng.choice((b"set", b"set", b"cas", b"get", b"getm", b"delete"))
+    words, value = [name, rng.choice(KEYS)], b""
+    if name in (b"set", b"cas"):
+        words.append(rng.choice((b"0", b"0", b"1", b"40", b"-1", b"x")))
+        if name == b"cas":
+            words.append(b"%d" % rng.choice((0, rng.randrange(50))))
+        value = rng.choice(VALUES) + b"\r\n"
+        words.append(b"%d" % (len(value) - 2))
+    return Step("text", words, b" ".join(words) + b"\r\n" + value)
+
+
+def script(seed):
+    """One request for each multiple of STEP_S."""
+    def add(client, words):
+        steps.append(Step(client, words, as_array(words)))
+
+    rng, steps, requests = random.Random(seed), [], []
+    commands = ExpiringCommands(rng, lambda: (len(steps) + 1) * STEP_S)
+    for _ in range(SESSIONS):
+        add("sessions", [b"session"])
+    while len(steps) < STEPS:
+        kind = rng.choice(("plain", "plain", "text", "new", "retry"))
+        if kind == "plain":
+            for words in commands.next():
+                add("plain", words)
+        elif kind == "text":
+            steps.append(text_step(rng))
+        elif kind == "retry" and requests:
+            add("sessions", rng.choice(requests[-3:]))
+        else:
+            session = rng.choice((*range(1, SESSIONS + 1), 999))
+            requests.append([b"req", b"%d" % session, b"%d" % len(steps),
+                             *commands.next_for_session()])
+            add("sessions", requests[-1])
+    return steps
+
+
+def replies(simulator, steps):
+    world = World(*simulator, nodes=1)
+    try:
+        world("start", 1)
+        world.run(1000 * STEP_S)
+        clients = {name: world("connect", 1, port)[0] for name, port in (
+            ("plain", "resp"), ("sessions", "resp"), ("text", "text"))}
+        for step in steps:
+            # The text port rounds a TTL up, so it is read between seconds.
+            pause_ms = 500 if step.words[0] == b"getm" else 0
+            world.run(pause_ms)
+            world.lines.clear()
+            world("send", clients[step.client], step.data.hex())
+            world.run(1000 * STEP_S - pause_ms)
+            yield b"".join(b"closed" if line[3] == "closed"
+                           else bytes.fromhex(line[3])
+                           for line in world.of("C"))
+    finally:
+        world.close()
+
+
+def is_same(words, old, new):
+    """The order of keys may differ, and so may milliseconds."""
+    names = {word.lower() for word in words[:4]}
+    old_lines, new_lines = old.split(b"\r\n"), new.split(b"\r\n")
+    if names & {b"keys", b"exec"} and sorted(old_lines) == sorted(new_lines):
+        return True
+    if not names & {b"pttl", b"pexpiretime", b"exec"}:
+        return old == new
+    for before, after in zip(old_lines, new_lines):
+        are_times = re.fullmatch(rb":\d{4,}:\d{4,}", before + after)
+        if before != after and not (are_times and abs(
+                int(before[1:]) - int(after[1:])) <= TOLERANCE_MS):
+            return False
+    return len(old_lines) == len(new_lines)
+
+
+def corrections_since(kit):
+    return [entry for entry in CORRECTIONS if
+            kit_order(entry.first) <= kit_order(kit) <= kit_order(entry.last)]
+
+
+@only_in_full_run
+class ReleasedBehavior(unittest.TestCase):
+    def compare(self, kit, simulators, seed, seen):
+        steps = script(seed)
+        old, new = (list(replies(one, steps)) for one in simulators)
+        for at, (step, before, after) in enumerate(zip(steps, old, new)):
+            self.assertTrue(after, f"seed {seed}: no reply to {step.words}")
+            seen["requests were compared"] += 1
+            if is_same(step.words, before, after):
+                continue
+            request = b" ".join(step.words).lower()
+            listed = [entry for entry in corrections_since(kit)
+                      if re.match(entry.request, request, re.S)
+                      and re.match(entry.old, before)
+                      and re.match(entry.new, after)]
+            self.assertTrue(listed, (
+                f"seed {seed}, request {at}: {step.words}\n"
+                f"kit {kit}: {before!r:.200}\ntoday: {after!r:.200}"))
+            seen[listed[0].title] += 1
+            if listed[0].ends_run:
+                return
+
+    def test_the_differences_are_exactly_the_listed_corrections(self):
+        for kit in KITS:
+            with self.subTest(kit=kit):
+                simulators = released_simulator(kit), reference(lab="kv")
+                seen = collections.Counter()
+                for seed in range(SEEDS):
+                    self.compare(kit, simulators, seed, seen)
+                for title, count in seen.items():
+                    print(f"kit {kit}: {count:6}  {title}", file=sys.stderr)
+                for entry in corrections_since(kit):
+                    self.assertIn(entry.title, seen)
