@@ -97,9 +97,10 @@ def _checks(lab: pathlib.Path) -> Checks:
                      if parser[label].get("optional") != "yes"}
     for label in found:
         for key, value in parser[label].items():
-            if key == "tests" or key.startswith("tests after "):
-                step = label if key == "tests" else key.split()[-1]
-                found.get(step, []).extend(value.split())
+            if key in ("tests", "general tests"):
+                found[label].extend(value.split())
+            elif key.startswith("tests after "):
+                found.get(key.split()[-1], []).extend(value.split())
     return found
 
 

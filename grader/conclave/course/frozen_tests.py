@@ -17,6 +17,7 @@ from basics.lab_names import name_of
 
 from . import discover, frozen_archives, kit, official
 from .discover import Course
+from .spec import kit_order
 
 _TEST_NAME = re.compile(r"^@.*?^(?:async )?def (\w+)",
                         re.MULTILINE | re.DOTALL)
@@ -42,8 +43,9 @@ def of_kit(root: pathlib.Path, version: Optional[str],
         archive = number and frozen_archives.find(root / "handout" / "older",
                                                   folder, number)
         if archive:
-            frozen[folder] = discover.load(path,
-                                           frozen_archives.unpacked(archive))
+            frozen[folder] = _with_later_steps(
+                root, number,
+                discover.load(path, frozen_archives.unpacked(archive)))
         elif _is_frozen(folder):  # An earlier call has replaced the modules.
             discover.load(path)
     return [_with_newer_tests(frozen[course.lab.folder], course)
@@ -60,6 +62,21 @@ def _is_frozen(folder: str) -> bool:
     package = sys.modules.get(discover.package_of(folder))
     file = getattr(package, "__file__", None)
     return file is not None and f"/{folder}/" not in file
+
+
+def _with_later_steps(root: pathlib.Path, number: str, frozen: Course
+                      ) -> Course:
+    """Today's tasks.ini says which step a frozen test needs, unless the file
+    `later_steps` names a later one."""
+    steps = {}
+    text = (root / "handout" / "older" / "later_steps").read_text("utf-8")
+    for name, last_kit, label in re.findall(
+            rf"(?m)^{frozen.lab.name}/(\w+) (\S+) (\S+)$", text):
+        if kit_order(number) <= kit_order(last_kit):
+            steps[name] = label
+    return Course(frozen.lab, tuple(
+        replace(test, step=steps[test.name]) if test.name in steps else test
+        for test in frozen.tests))
 
 
 def _with_newer_tests(frozen: Course, today: Course) -> Course:

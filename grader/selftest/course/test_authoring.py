@@ -80,6 +80,7 @@ class NewLab(unittest.TestCase):
 
     def problems(self):
         tasks.sections.cache_clear()
+        tasks._checks.cache_clear()
         try:
             Skeletons(self.root).write(force=False)
             course = discover.load(self.root / LAB / "tests.py")

@@ -87,6 +87,7 @@ class Tasks(unittest.TestCase):
                 path.write_text(text[:start] + rng.choice("[]=\n *%(1\0")
                                 + text[start + rng.randrange(9):])
             tasks.sections.cache_clear()
+            tasks._checks.cache_clear()
             try:
                 found = tasks.of_lab(self.lab)
             except GraderError as error:

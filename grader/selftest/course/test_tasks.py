@@ -53,6 +53,8 @@ class Tables(unittest.TestCase):
             found = tasks.of_lab(directory)
             listed = [name for name, _ in {test for one in found
                                            for test in one.tests}]
+            for task in found:
+                listed += task.general_tests
             self.assertCountEqual(listed, [
                 one.name for one in course.lab.with_checks(course.tests)
                 if one.name in listed or not one.graded])

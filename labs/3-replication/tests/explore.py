@@ -32,3 +32,10 @@ def figure8_swarm():
     peers, or at the moment when the leader sends or commits. Former leaders
     are elected again, with old-term entries in their logs and outdated
     knowledge of their peers."""
+
+
+@exploration("Five nodes keep their committed entries under random faults",
+             part="D", points=0, graded=False, seeds=100, nodes=5, plan="log",
+             needs="agreement", rule=COMPLETE)
+def five_node_swarm():
+    """The faults of swarm, in other schedules, and always with five nodes."""

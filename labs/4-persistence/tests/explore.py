@@ -21,15 +21,14 @@ def swarm():
     must recover every entry committed so far."""
 
 
-@exploration("Committed entries survive Figure 8 with crashes and unreliable "
-             "links",
+@exploration("Committed entries survive Figure 8 with power failures",
              part="B", points=1,
-             seeds=40, plan="figure8-disk", needs="serves",
+             seeds=40, plan="figure8", needs="serves",
              rule=KEPT)
 def figure8_swarm():
     """Leaders crash just after they have sent new commands to a minority of
-    the nodes. Frames are lost and duplicated, and crashes leave torn
-    writes."""
+    the nodes. A crash loses whatever the node has not synced. No write is torn
+    and no snapshot is taken; `swarm` has those faults."""
 
 
 @exploration("A follower keeps its promises through snapshots and power failures",
