@@ -11,7 +11,8 @@ from typing import Iterator, List, Tuple
 
 from conclave.common import c_source
 from conclave.common.tracebacks import place
-from conclave.course import contracts, discover, hints_format, tasks
+from conclave.course import (contracts, deadline_steps, discover, hints_format,
+                             tasks)
 from conclave.course.discover import Course
 from conclave.demo import lab as demo
 from conclave.language.cluster import Cluster
@@ -145,16 +146,21 @@ def _tasks(root: pathlib.Path, directory: pathlib.Path, course: Course
            ) -> Iterator[str]:
     tests = course.lab.with_checks(course.tests)
     every = tasks.of_lab(directory)
+    questions = deadline_steps.all_questions(directory)
     step_of = {test.name: step for step, task in enumerate(every)
                for test in tasks.tests_of(directory, task, tests)}
     for step, task in enumerate(every):
         defined = {(file, name) for file, _, name
                    in tasks.locations(task, directory)}
+        listed = [*task.tests,
+                  *((name, task.label) for name in task.general_tests)]
         wrong = [(name, f"the lab has no test {name}")
-                 for name, _ in task.tests if name not in step_of]
+                 for name, _ in listed if name not in step_of]
+        wrong += [(str(number), f"the assignment has no question {number}")
+                  for number in task.questions if number not in questions]
         wrong += [(name, f"{name} is also in the check of task "
                    f"{every[step_of[name]].label}")
-                  for name, label in task.tests
+                  for name, label in listed
                   if name in step_of and every[step_of[name]].label != label]
         wrong += [(name, f"the skeleton's {file} does not define {name}")
                   for file, name in task.code if (file, name) not in defined]
@@ -215,9 +221,8 @@ def _points(directory: pathlib.Path, course: Course) -> Iterator[str]:
 
 def _questions(directory: pathlib.Path, solution: pathlib.Path
                ) -> Iterator[str]:
-    for where, section in _matches(directory / "README.md",
-                                   r"^## Questions\n((?:(?!## ).*\n?)*)"):
-        asked = re.findall(r"^(\d+)\. ", section[1], re.MULTILINE)
+    asked = list(map(str, deadline_steps.all_questions(directory)))
+    for where, _ in _matches(directory / "README.md", r"^## Questions$"):
         for path in directory / "answers.md", solution / "answers.md":
             headings = [found[1] for _, found
                         in _matches(path, r"^## Question (\d+)")]

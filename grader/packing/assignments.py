@@ -14,7 +14,7 @@ from .archive import Entry
 from .tracked import Trouble
 
 _PART_HEADING = re.compile(
-    r"^(## (?:Parts? )?([\w-]+(?: and \w)?):.*\()[\d and]+( points?\))$", re.M)
+    r"^(## (?:Parts? )?([\w-]+(?: and \w)?):.*\()[\d and]+ points?\)$", re.M)
 _PART_ROW = re.compile(r"^\| ([\w-]+) \| \d+ \| (.*) \|$", re.M)
 _PART_TABLE = re.compile(
     r"^(\| Part \| Points \| Subject \|\n\|[-|]+\n)((?:\|.*\n)+)", re.M)
@@ -68,8 +68,8 @@ def with_points_in_headings(text: str, points: Dict[str, int]) -> str:
         parts = [part_named(label) for label in found[2].split(" and ")]
         if not points.keys() >= set(parts):
             return found[0]
-        return found[1] + " and ".join(
-            str(points[part]) for part in parts) + found[3]
+        number = " and ".join(str(points[part]) for part in parts)
+        return found[1] + number + (" point)" if number == "1" else " points)")
 
     return _PART_HEADING.sub(heading, text)
 

@@ -73,7 +73,8 @@ def _secret_lines(solution: pathlib.Path) -> Iterator["tuple[str, List[str]]"]:
     for path in sorted(solution.glob("quiz/*.scenario")):
         yield _name(solution, path), [  # The search's patterns are public.
             line for line in path.read_text().splitlines()
-            if not line.startswith(("# look:", "# near:", "# failures:"))]
+            if not line.startswith(("# after:", "# look:", "# near:",
+                                    "# failures:"))]
     for path in sorted(solution.glob("*/answers.md")):
         yield _name(solution, path), path.read_text().splitlines()
     for path in sorted((solution / "bugs").rglob("*.patch")):

@@ -22,6 +22,7 @@ import signal
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Optional, Sequence
 
+from conclave.course import deadline_steps
 from conclave.course.discover import Course
 from conclave.course.results import TestResult
 from conclave.course.spec import EXPLORATION, SIM
@@ -150,8 +151,13 @@ class _Lab:
         self.files = self.code.files
         self.author = Author(written)
         self.trials = {one.name: one for one in self.grading.trials}
+        directory = order.root / "labs" / self.lab.folder
+        later = deadline_steps.after_end(directory, self.lab)
+        later_ids = {step.id for step in later}
+        self.later_code = {code for step in later for code in step.new_code}
         self.witnesses = [one for one in witnesses()
-                          if one.lab == self.lab.name]
+                          if one.lab == self.lab.name
+                          and one.after not in later_ids]
         random.Random(seed + self.lab.name).shuffle(self.witnesses)
         # Each build replaces the trials' node, so a witness gets a copy.
         self.unchanged = [dataclasses.replace(
@@ -162,10 +168,14 @@ class _Lab:
         for mutant in candidates(self.files, given, random.Random(seed)):
             rules = [key.rule for key, test in self.author.keys_for(mutant)
                      if test in self.trials]
-            if rules:
+            if rules and self._is_assigned(mutant):
                 by_rule.setdefault(rules[0], []).append(mutant)
         self.candidates = [one for turn in itertools.zip_longest(
             *by_rule.values()) for one in turn if one]
+
+    def _is_assigned(self, mutant: mutants.Mutant) -> bool:
+        """A student may have written functions of steps that are not due."""
+        return (mutant.file, mutant.function) not in self.later_code
 
     def advance(self, found: Found) -> None:
         """Grades the unchanged code, or tries the next witness or change."""
@@ -237,8 +247,9 @@ class _Lab:
                    ) -> List[Question]:
         """The question for a witness, if the student's own lines have one."""
         changes = [one for one in self.code.candidates(witness)
-                   if not (self.code.is_starter(one)
-                           or self.author.repeats(one, asked))]
+                   if self._is_assigned(one)
+                   and not (self.code.is_starter(one)
+                            or self.author.repeats(one, asked))]
         try:
             mutant, _, events = puzzles.find(
                 witness, self.unchanged[0], changes[:MAX_FOR_WITNESS],

@@ -122,8 +122,9 @@ def _overridden_points(plan: CourseFile, defined: Course, graded: Course
 
 def _hidden_without_part(plan: CourseFile, course: Course) -> Iterator[str]:
     lab = plan.labs.get(course.lab.name)
-    for test in course.tests if lab and (lab.parts or lab.drop) else ():
-        if test.hidden and not test.tested_part:
+    is_partial = lab and (lab.parts or lab.drop or lab.through)
+    for test in course.tests if is_partial else ():
+        if test.hidden and not (test.tested_part or test.step):
             yield (f"the hidden test {test.name} of lab {course.lab.name} "
                    "names no part, so it may need a part that is not graded; "
                    "give it part=, or list it in drop_hidden")

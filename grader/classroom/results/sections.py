@@ -11,9 +11,11 @@ from dataclasses import replace
 from typing import List, Set, Tuple
 
 from conclave.common.failure import GraderError
-from conclave.course import discover, frozen_tests, syllabus
+from conclave.course import (deadline_steps, discover, frozen_tests, syllabus,
+                             tasks)
 from conclave.course.course_file import Assignment, BadCourse, CourseFile
 from conclave.course.course_keys import LateKeys, keys_of
+from conclave.course.spec import Test
 
 from ..common.notice import notice
 from ..common.trouble import Trouble
@@ -87,7 +89,8 @@ def _as_graded(results: pathlib.Path, graded: store.Graded, plan: CourseFile,
 
 def _ungraded_parts(graded: store.Graded, plan: CourseFile, section: Assignment
                     ) -> Set[str]:
-    """The kit's parts that the section has gained since grading."""
+    """The kit's parts that the section has gained since grading, as a whole or
+    by ending at a later step."""
     plan = plan.selecting(section)
     digest = syllabus.digest(plan, [section.name])[:8]
     parts = {test["part"] for _, test in graded.tests() if "part" in test}
@@ -98,5 +101,21 @@ def _ungraded_parts(graded: store.Graded, plan: CourseFile, section: Assignment
                                  frozen_tests.load_all(_LABS.parent, plan.kit))
     except (BadCourse, GraderError):  # Grading reports these errors.
         return set()
-    wanted = {course.lab.name: set(course.points()) for course in courses}
-    return wanted.get(section.name, set()) - parts - {discover.COURSE_PART}
+    gained: Set[str] = set()
+    for course in courses:
+        if course.lab.name == section.name:
+            gained = (set(course.points()) - parts).union(
+                test.part for test in _of_later_steps(graded, course))
+    return gained - {discover.COURSE_PART}
+
+
+def _of_later_steps(graded: store.Graded, course: discover.Course
+                    ) -> List[Test]:
+    """The tests of the steps after the last one that the results cover."""
+    directory = _LABS / course.lab.folder
+    names = {test["name"] for _, test in graded.tests()}
+    steps = [tasks.step_of(directory, test) for test in course.tests
+             if discover.test_id(course.lab, test) in names]
+    last = max(filter(None, steps), key=lambda step: step.line, default=None)
+    later = deadline_steps.tests_after(directory, last, course.tests)
+    return [test for test in course.tests if test.name in later]

@@ -152,6 +152,9 @@ def _unknown(name: str, scope: Sequence[Course],
     folder, rest = split(name, [one.lab.folder for one in scope])
     if folder:
         lab = scope[0].lab
+        if rest.upper() in lab.parts:
+            return (f"this course grades no test of part {rest.upper()} of lab "
+                    f"{lab.name}; to check one of its steps, name the step")
         if len(rest) == 1:
             return (f"lab {lab.name} has no part '{rest}'; its parts are "
                     + ", ".join(lab.parts))

@@ -47,8 +47,7 @@ def _needed_later(order: Order, lab: Lab, user: str) -> Set[str]:
     if not tasks.has_first_round(directory):
         return set()
     ranks = chapters.ranks(tasks.of_lab(directory))
-    checks = [tasks.checked_by(directory, test.name, test.part)
-              for test in course.tests]
+    checks = [tasks.step_of(directory, test) for test in course.tests]
     reached = min((ranks[task.label] if task else -1 for task in checks),
                   default=-1)
     below = tasks.of_lab(order.root / "labs" / lab.folder)

@@ -166,6 +166,10 @@ class LabKeys(SharedKeys):
         "The deadline. A date without a time means the end of that day.")
     extensions: Mapping[str, str] = key(
         DATES, {}, STAFF, "One `student: deadline` per indented line")
+    through: str = key(
+        TEXT, "", STUDENTS,
+        "The [last step](#ending-a-lab-at-a-step) to grade, such as "
+        "`replication/8e` (default: the lab's last step)")
     parts: Tuple[str, ...] = key(
         NAMES, (), STUDENTS,
         "The parts to grade (default: all). The part `course`, with your "

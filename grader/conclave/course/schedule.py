@@ -8,7 +8,7 @@ from __future__ import annotations
 import datetime
 import math
 import pathlib
-from typing import Dict, List, Optional, Union
+from typing import Dict, List, Optional, Tuple, Union
 
 from basics import lab_names
 
@@ -47,6 +47,28 @@ def order(root: pathlib.Path, plan: CourseFile) -> List[str]:
     return list(dict.fromkeys(
         folders[below] for name in assigned(plan) or folders if name in folders
         for below in discover.stages_of(labs, folders[name])))
+
+
+def times(root: pathlib.Path, plan: CourseFile) -> Dict[str, int]:
+    """A number for each deadline's title, and for each lab that order() adds.
+    The numbers rise with the dates, and equal dates get the same number. No
+    lab begins after a lab that builds on it."""
+    dates: Dict[str, Tuple[float, int]] = {}
+    # A lab without a date comes just before the next lab of the order.
+    first = math.inf, 0
+    for folder in reversed(order(root, plan)):
+        name = lab_names.name_of(folder)
+        titles = [name]
+        if name in plan.labs:
+            titles = [section.title for section in plan.labs[name].in_effect]
+            for section in plan.labs[name].in_effect:
+                due = plan.deadline(section)
+                if due:
+                    dates[section.title] = due.timestamp(), 0
+        first = min(first, dates.get(titles[0], (first[0], first[1] - 1)))
+        dates[titles[0]] = first
+    ranks = sorted(set(dates.values()))
+    return {title: ranks.index(date) for title, date in dates.items()}
 
 
 def released(root: pathlib.Path, plan: CourseFile,

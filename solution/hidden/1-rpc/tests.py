@@ -8,7 +8,7 @@ from conclave_lab_1_rpc.words import (CALLS, FRAMES, LONG_MS, around,
 
 
 @cluster_test("Bodies of random lengths survive being split at random",
-              points=5, part="A", nodes=2,
+              points=5, part="A", step="4b", nodes=2,
               seeds=12, needs="split_anywhere", rule=FRAMES)
 async def drawn_lengths(c):
     """Sequential and concurrent calls with bodies of 0 bytes to 200 KiB run
@@ -34,7 +34,7 @@ async def drawn_lengths(c):
 
 
 @peer_test("Shuffled and duplicated replies are matched to their calls",
-           points=5, part="A",
+           points=5, part="A", step="5b",
            ids=[1, 2], peers=[2], seeds=12, needs="any_order", rule=CALLS)
 async def drawn_answers(c):
     """Node 2 receives ten requests and replies in a random order. It sends some

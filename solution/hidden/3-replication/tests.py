@@ -57,14 +57,14 @@ async def drawn_requests(c):
 
 
 @exploration("Committed entries survive random faults with unpublished seeds",
-             points=3, part="D",
+             points=3, part="D", step="8e",
              seeds=150, plan="log", needs="agreement", rule=COMPLETE)
 def untried_logs():
     """The same as swarm, with different seeds."""
 
 
 @test("Your nodes and reference nodes take turns as leader and agree",
-      points=1, part="C",
+      points=1, part="C", step="8e",
       ids=[1, 2, 3, 4, 5], guests=[2, 4, 5], config=BRISK, needs="agreement",
       rule=COMPLETE)
 async def two_authors_commit(c):
@@ -89,7 +89,7 @@ async def two_authors_commit(c):
 
 
 @exploration("A cluster mixed with reference nodes agrees under random faults",
-             points=1, part="D",
+             points=1, part="D", step="8e",
              seeds=60, plan="log", needs="agreement", guests=True, rule=COMPLETE)
 def two_authors_keep_logs():
     """The same as swarm, but some nodes run the reference solution."""

@@ -1,0 +1,184 @@
+"""The steps that a deadline assigns, with their questions and their hours.
+
+The course key `through` ends a deadline at a step. syllabus.py then grades the
+tests of the steps up to that one. It turns the later public tests into checks
+without points, so that students can still do the remaining steps.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import List, NamedTuple, Optional, Sequence, Set
+
+from basics import lab_names
+
+from ..common.failure import GraderError
+from . import tasks
+from .course_file import Assignment
+from .discover import COURSE_PART, HIDDEN_PART, Course, defined_at
+from .spec import SIM, Lab, Test
+from .tasks import Task
+
+_READING_HOURS = 2  # what the assignments allow for a lab's reading
+QUESTIONS = re.compile(r"^## Questions\n((?:(?!## ).*\n?)*)", re.MULTILINE)
+
+
+def required(directory: pathlib.Path) -> List[Task]:
+    """The steps of the lab in labs/N-name that are not optional."""
+    return [task for task in tasks.of_lab(directory) if not task.optional]
+
+
+def last_step(directory: pathlib.Path, section: Assignment) -> Optional[Task]:
+    """The step that `through` names, if it is set. Raises ValueError."""
+    if not section.through:
+        return None
+    steps = required(directory)
+    if not steps:
+        raise ValueError(f"through: lab {section.name} has no steps; use "
+                         "`parts` instead")
+    lab, _, label = section.through.lower().rpartition("/")
+    if lab and lab_names.find(lab, [directory.name]) is None:
+        raise ValueError(f"through: '{section.through}' is not a step of lab "
+                         f"{section.name}; set the key in that lab's section")
+    if not lab and label.isdigit():  # A heading has a position and a label.
+        raise ValueError("through: " + _label_advice(steps, label))
+    label = tasks.label_of(directory, label)
+    for task in tasks.of_lab(directory):
+        if task.label == label and task.optional:
+            raise ValueError(f"through: step {task.id} is optional, so it is "
+                             "never graded; name a required step")
+        if task.label == label:
+            return task
+    raise ValueError(
+        f"through: lab {section.name} has no step '{label}'; its steps are, "
+        f"in order: {', '.join(task.label for task in steps)}")
+
+
+def _label_advice(steps: Sequence[Task], number: str) -> str:
+    text = "write the label that ends a step's heading"
+    for position, task in enumerate(steps, 1):
+        if str(position) == number:
+            return f"{text}; step {number} of {len(steps)} is {task.id}"
+    return f"{text}, such as {steps[-1].id}"
+
+
+def check_steps(directory: pathlib.Path, tests: Sequence[Test]) -> None:
+    """Raises GraderError if a test's `step` is not a step of its lab."""
+    for test in tests:
+        if not test.step:
+            continue
+        labels = [task.label for task in tasks.of_lab(directory)]
+        lab = test.step.rpartition("/")[0] or directory.name
+        if tasks.label_of(directory, test.step) not in labels or \
+                lab_names.find(lab, [directory.name]) is None:
+            raise GraderError(
+                f"{defined_at(test)}: {directory.name} has no step "
+                f"'{test.step}'; its steps are: {', '.join(labels)}")
+
+
+def names_no_step(test: Test) -> bool:
+    """Whether an added test says nothing about the code that it needs."""
+    return not test.step and \
+        (test.tested_part or test.part) in (COURSE_PART, HIDDEN_PART)
+
+
+def tests_after(directory: pathlib.Path, last: Optional[Task],
+                tests: Sequence[Test]) -> Set[str]:
+    """The names of the tests that need a step after `last`."""
+    if last is None:
+        return set()
+    steps = tasks.of_lab(directory)
+    later_labels = {task.label for task in steps[steps.index(last) + 1:]}
+    later: Set[str] = set()
+    for test in tests:
+        task = None if names_no_step(test) else tasks.step_of(directory, test)
+        is_later = task is not None and task.label in later_labels
+        is_added = test.hidden or test.from_course
+        if is_later or is_added and later.intersection(test.needs):
+            later.add(test.name)
+    return later
+
+
+def after_end(directory: pathlib.Path, lab: Lab) -> List[Task]:
+    """The required steps after the last one that the course assigns."""
+    steps = required(directory)
+    labels = [task.label for task in steps]
+    return steps[labels.index(lab.last_step) + 1:] if lab.last_step else []
+
+
+def checked(directory: pathlib.Path, course: Course) -> List[Task]:
+    """The required steps that have a check in a course, also those after the
+    lab's last assigned step."""
+    labels = set()
+    for test in course.lab.with_checks(course.tests):
+        task = tasks.step_of(directory, test)
+        if task and test.in_steps and not test.hidden and SIM in test.worlds:
+            labels.add(task.label)
+    return [task for task in required(directory) if task.label in labels]
+
+
+def assigned(directory: pathlib.Path, course: Course) -> List[Task]:
+    """The steps that a course requires. `course` is from syllabus.apply()."""
+    later = {task.label for task in after_end(directory, course.lab)}
+    return [task for task in checked(directory, course)
+            if task.label not in later]
+
+
+def all_questions(directory: pathlib.Path) -> List[int]:
+    """The numbers of an assignment's written questions."""
+    readme = tasks.newest(directory / "README.md")
+    text = readme.read_text("utf-8", "replace") if readme.is_file() else ""
+    found = QUESTIONS.search(text)
+    numbers = re.findall(r"(?m)^(\d+)\. ", found[1] if found else "")
+    return [int(number) for number in numbers]
+
+
+def questions(directory: pathlib.Path, course: Course) -> List[int]:
+    """The written questions that need no step after the last assigned one. A
+    question that no step lists needs the whole lab."""
+    later = after_end(directory, course.lab)
+    if not later:
+        return all_questions(directory)
+    numbers: List[int] = []
+    for task in required(directory):
+        if task not in later:
+            numbers += task.questions
+    return sorted(numbers)
+
+
+class Hours(NamedTuple):
+    """An estimate of the work."""
+
+    least: int
+    most: int
+
+    def __str__(self) -> str:
+        if self.least != self.most:
+            return f"{self.least} to {self.most} hours"
+        return "1 hour" if self.most == 1 else f"{self.most} hours"
+
+
+def assigned_hours(directory: pathlib.Path, course: Course) -> str:
+    """A lab's estimate, such as "8-12", for the steps that are assigned."""
+    found = course.lab.last_step and hours(
+        directory, course, len(assigned(directory, course)))
+    return "-".join(map(str, sorted(set(found)))) if found else course.lab.hours
+
+
+def hours(directory: pathlib.Path, course: Course, count: int,
+          has_reading: bool = True) -> Optional[Hours]:
+    """The share of the lab's estimate for `count` of its steps, or None if the
+    lab has no steps or no estimate in numbers. Every step weighs the same."""
+    found = re.fullmatch(r"(\d{1,4})(?:\D+(\d{1,4}))?", course.lab.hours)
+    total = len(required(directory))
+    if not (found and total):
+        return None
+    least, most = int(found[1]), int(found[2] or found[1])
+    reading = min(_READING_HOURS, least / 4)
+
+    def share(whole: int) -> int:
+        work = (whole - reading) * count / total
+        return max(1, round(work + (reading if has_reading else 0)))
+
+    return Hours(share(least), share(most))
