@@ -56,7 +56,8 @@ def position(top: pathlib.Path, result: Result, options: Options
     untouched = []
     for lab in result["labs"]:
         progress = Progress(ROOT, top, plan, lab["name"])
-        own = [step for step in progress.steps if step.lab == lab["name"]]
+        own = [step for step in progress.steps
+               if step.lab == lab["name"] and step.is_assigned]
         route += [
             (step.id, step.subject) for step in own] or steps.whole_route(lab)
         # Only unedited stubs, here and in all later steps, prove that a step

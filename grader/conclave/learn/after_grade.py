@@ -20,8 +20,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     for course in (one for one in courses if one.lab.folder in graded):
         for test in course.lab.with_checks(course.tests):
             name = test_id(course.lab, test)
-            task = tasks.checked_by(root / "labs" / course.lab.folder, name,
-                                    test.part)
+            task = tasks.step_of(root / "labs" / course.lab.folder, test)
             if task and name in passed:
                 seen.add(task.id)
             elif task and test.graded:
@@ -44,6 +43,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     step = progress.first_open([
         one for one in progress.steps[start:] + progress.steps[:start]
         if one.id not in seen - incomplete
+        and (one.is_assigned or not progress.steps[start].is_assigned)
         and (submission / one.folder).is_dir()], is_final=True)
     if step is None:
         return "pack your work. Run: make submission" \

@@ -85,7 +85,8 @@ def offered(session: Session) -> List[Choice]:
 
 
 def _has_extras(progress: Progress) -> bool:
-    return (progress.submission / self_study.ROUNDS).exists()
+    return not progress.is_staged and \
+        (progress.submission / self_study.ROUNDS).exists()
 
 
 def without_unchosen(progress: Progress, steps: List[Step]) -> List[Step]:

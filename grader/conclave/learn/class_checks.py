@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Dict, List, Sequence
 
 from ..common.failure import GRADER_ERROR, GraderError
-from ..course import course_file, tasks
+from ..course import course_file, deadline_steps, tasks
 from ..course.discover import Course, test_id
 from ..course.official import PlainSeeds
 from ..course.results import LabResult, TestResult, replace_file
@@ -105,9 +105,10 @@ class CheckedGrading(Grading):
                            lab.name).skipped
         found: Dict[str, List[Test]] = {
             task.id: [] for task in tasks.of_lab(directory)}
+        later = deadline_steps.after_end(directory, lab)
         for test in self._tests(Course(lab, lab.with_checks(course.tests))):
-            task = tasks.checked_by(directory, test.name, test.part)
-            if not (test.hidden or task and task.optional):
+            task = tasks.step_of(directory, test)
+            if not (test.hidden or task and task.optional or task in later):
                 found.setdefault(task.id if task else "", []).append(test)
         return [tests for step, tests in found.items() if step not in skipped]
 

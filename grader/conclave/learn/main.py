@@ -197,6 +197,8 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
             scope)) or scope
     elif not name:
         scope = choices.without_unchosen(progress, progress.resumed())
+    if not label and (is_review or not progress.is_past_the_course()):
+        scope = [step for step in scope if step.is_assigned] or scope
     session = Session(progress, scope)
     if name and not label:
         session.chosen_lab = scope[0].lab
@@ -375,6 +377,9 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
                               f'{command} ARGS=--changes'))
     elif offered := choices.offered(session):
         lines += [Line(), *choices.lines(progress, offered, width), Line()]
+    elif following and step.is_assigned and not following.is_assigned:
+        lines.append(Line("To continue without points, run: "
+                          f"{progress.command} TASK={following.id}"))
     elif following:
         lines.append(Line(f"Next: {following.id} ({following.subject})"))
     _print(lines + _help(session, options, was_found, command))

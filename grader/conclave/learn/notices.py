@@ -104,7 +104,7 @@ def _round_end(session: Session) -> List[Line]:
         return [Line(f"Chapter {step.chapter.number} is done: "
                      f"{step.chapter.title}.", GREEN)]
     if step is None or step.round != route.FIRST_ROUND or \
-            step.lab == session.chosen_lab:
+            step.lab == session.chosen_lab or progress.is_staged:
         return []
     rest = progress.required(step)[progress.position(step):]
     if not rest or rest[0].round == step.round or session.finished_lab():
@@ -157,7 +157,9 @@ def way_on(session: Session) -> List[Line]:
         passed = [step for step in between if step.lab == session.step.lab
                   and session.progress.verdict(step).passed]
         remark = f". Already passing: {names(passed)}" if passed else ""
-        return [Line(f"Press n for the next step: {following.subject} "
+        action = "for the next step" if following.is_assigned else \
+            "to continue without points"
+        return [Line(f"Press n {action}: {following.subject} "
                      f"({following.id}){remark}", BOLD)]
     return []
 
@@ -168,21 +170,39 @@ def _finished(session: Session) -> List[Line]:
         return []
     progress, last = session.progress, session.finished_lab()
     lines = _lab_end(progress, last) if last else []
-    if session.is_done and not session.job() and session.following() is None:
+    if not session.is_done or session.job():
+        return lines
+    following, is_assigned = session.following(), session.step.is_assigned
+    if following is None or is_assigned and not following.is_assigned:
         left = [step for step in progress.steps
-                if not (progress.verdict(step).passed or step.task.optional)]
+                if not (progress.verdict(step).passed or step.task.optional)
+                and (step.is_assigned or not is_assigned)]
+        kind = "assigned step in this package" if following else "step"
         lines.append(Line(f"Only skipped steps are left: {names(left)}."
-                          if left else "You have done every step.", GREEN))
+                          if left else f"You have done every {kind}.", GREEN))
     return lines
 
 
 def _lab_end(progress: Progress, step: Step) -> List[Line]:
-    """What is left to do in a finished lab."""
+    """What is left to do in a finished lab, or for one of its deadlines."""
+    rest = progress.after(step)
+    if step.section and any(other.is_assigned for other in rest):
+        due = progress.plan.sections[step.section].due
+        return [Line(f"The code of {step.folder} that is due on {due} is "
+                     "done. When its written questions are answered, run: "
+                     "make submission", GREEN)]
     lines = [Line(f"The code of {step.folder} is done. When its answers.md is "
                   "complete, run: make submission", GREEN)]
     note = maximum.note(progress.root, [step.lab])
-    if note:
+    if not step.is_assigned:
+        lines = [Line(f"The code of {step.folder} is done.", GREEN)]
+    elif note:
         lines.append(Line(note))
+    if rest:
+        count = "last step gives" if len(rest) == 1 else \
+            f"other {len(rest)} steps give"
+        return [*lines, Line(f"Its {count} no points in this course "
+                             f"({progress.command} TASK={rest[0].id}).")]
     for optional in route.optional_with_checks(progress.root, step):
         lines.append(Line(f"Optional: {optional.subject} "
                           f"({progress.command} TASK={optional.id})"))

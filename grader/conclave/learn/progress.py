@@ -25,7 +25,7 @@ from ..common import contents
 from ..course import guidance, inputs, self_study, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..submissions.build import build_word
-from . import route
+from . import _due_steps, route
 from .code import LabCode, digest
 from .route import Step
 
@@ -51,6 +51,7 @@ class Progress:
                  plan: CourseFile, wanted: str = ""):
         self.root, self.submission, self.plan = root, submission, plan
         self.steps = route.steps(root, submission, plan, wanted)
+        self.is_staged = _due_steps.is_staged(plan)
         self._by_lab: Dict[str, List[Step]] = {}
         for step in self.steps:
             self._by_lab.setdefault(step.folder, []).append(step)
@@ -81,8 +82,17 @@ class Progress:
         return self._by_lab[step.folder]
 
     def required(self, step: Step) -> List[Step]:
-        """The steps that finish a step's lab."""
-        return [other for other in self.of_lab(step)
+        """The steps that finish a step's lab, or its deadline if the course
+        divides the lab."""
+        steps = [other for other in self.of_lab(step)
+                 if not other.task.optional]
+        while step.section and steps[-1].section != step.section:
+            steps.pop()
+        return steps
+
+    def after(self, step: Step) -> List[Step]:
+        """The required steps of a step's lab that come after it."""
+        return [other for other in self.of_lab(step)[self.position(step):]
                 if not other.task.optional]
 
     def add_optional(self, step: Step) -> List[Step]:
@@ -118,7 +128,8 @@ class Progress:
         """The steps around a step for which the route stays in its lab and in
         its chapter."""
         runs = (list(run) for _, run in itertools.groupby(
-            self.steps, lambda other: (other.lab, other.round, other.chapter)))
+            self.steps, lambda other: (other.lab, other.round, other.chapter,
+                                       other.section)))
         return next(run for run in runs if step in run)
 
     def earlier(self, step: Step) -> List[Step]:
@@ -325,8 +336,8 @@ class Progress:
             return sorted(self.steps, key=lambda step: step not in in_lab)
         first = [step for step in in_lab if step.round == route.FIRST_ROUND]
         first += self._begun_stretch(last)
-        return sorted(self.steps,
-                      key=lambda step: (step.round, step not in first))
+        return sorted(self.steps, key=lambda step: (
+            not step.is_assigned, step.round, step not in first))
 
     def extras_in_progress(self) -> Set[str]:
         """The labs whose extra steps the student has last opened or edited."""
@@ -334,6 +345,12 @@ class Progress:
         return {step.lab for step in self.steps if step.is_extra and (
             step.id == self.last_opened
             or last and step.lab == last.lab and self._shows_work(step))}
+
+    def is_past_the_course(self) -> bool:
+        """Whether the student has opened or begun a step without points."""
+        return any(step.id == self.last_opened or
+                   self.code(step.folder).has_edited(step.new_code)
+                   for step in self.steps if not step.is_assigned)
 
     def _begun_stretch(self, of_lab: Step) -> List[Step]:
         """The stretch of a lab's next step, if the student has begun it, or

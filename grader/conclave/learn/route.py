@@ -1,29 +1,33 @@
 """The tasks that a student has to do, in order.
 
-A class goes lab by lab. A self-study workspace takes two rounds: first each
-core lab up to its heading "Limits", which gives a working store, and then the
-rest in chapters (course/chapters.py). The optional chapter and the electives
-follow, in the order that the learner chooses (choices.py).
+A class goes from deadline to deadline. If its course ends a lab at a step, the
+remaining steps come last, without points.
+
+A self-study workspace takes two rounds: first each core lab up to its heading
+"Limits", which gives a working store, and then the rest in chapters
+(course/chapters.py). The optional chapter and the electives follow, in the
+order that the learner chooses (choices.py).
 """
 
 from __future__ import annotations
 
 import functools
+import math
 import pathlib
 from dataclasses import dataclass, replace
-from typing import List, Optional, Set, Tuple
+from typing import Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
 from basics.lab_names import name_of
 
-from ..course import (chapters, discover, frozen_tests, schedule, self_study,
-                      syllabus, tasks)
+from ..course import chapters, discover, schedule, self_study, tasks
 from ..course.course_file import CourseFile
 from ..course.places import Function
-from ..course.spec import SIM
-from ..submissions import older, reference
+from ..submissions import reference
+from . import _due_steps
 from .code import LabCode
 
 FIRST_ROUND, SECOND_ROUND, NO_ROUND = 1, 2, 3  # in the order of the route
+_STORE = "kv"  # the lab that ends the first round
 
 
 @dataclass(frozen=True, eq=False)
@@ -37,6 +41,8 @@ class Step:
     round: int = NO_ROUND
     milestone: str = ""      # in Markdown
     chapter: Optional[chapters.Chapter] = None
+    section: str = ""        # of its deadline, if `through` divides its lab
+    is_assigned: bool = True  # False: it comes after the course's `through`
 
     @functools.cached_property
     def id(self) -> str:
@@ -77,7 +83,7 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                    if LabCode(root, submission / folder).is_started
                    for below in stacks[folder]}
         assigned.sort(key=lambda folder: folder not in started)
-    graded = _graded(root, plan)
+    due_steps = _due_steps.DueSteps(root, plan)
     found = []
     for folder in assigned:
         is_supplied = reference.is_supplied(root, folder) or \
@@ -85,33 +91,75 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
         if is_supplied and folder != folders.get(wanted):
             continue
         seen: Set[Function] = set()
-        has_rounds = (submission / self_study.ROUNDS).exists() and \
-            tasks.has_first_round(labs / folder)
         for task in tasks.of_lab(labs / folder):
-            if not task.optional and (graded is None or task.id in graded):
-                number = SECOND_ROUND if task.is_deferred else FIRST_ROUND
+            if not task.optional and (due_steps.checked is None
+                                      or task.id in due_steps.checked):
                 found.append(Step(
                     task, folder, stacks[folder],
                     tuple(one for one in task.code if one not in seen),
-                    number if has_rounds else NO_ROUND, task.milestone))
+                    milestone=task.milestone))
                 seen.update(task.code)
-    return sorted(_in_chapters(labs, found), key=lambda step: step.round)
+    if _due_steps.is_staged(plan):
+        return _in_rounds(labs, _by_deadline(labs, found, due_steps.due))
+    if not (submission / self_study.ROUNDS).exists():
+        return found
+    ranks = _ranks(labs, found)
+    store = sorted((step for step in found if step.id in ranks),
+                   key=lambda step: ranks[step.id])
+    return _in_rounds(labs, store) + \
+        [step for step in found if step.id not in ranks]
 
 
-def _in_chapters(labs: pathlib.Path, by_lab: List[Step]) -> List[Step]:
-    """Orders the second round. The steps that no chapter takes come last."""
-    left = [step for step in by_lab if step.round == SECOND_ROUND]
-    ranks = {folder: chapters.ranks(tasks.of_lab(labs / folder))
-             for folder in {step.folder for step in left}}
-    ordered: List[Step] = []
-    for rank, stop in enumerate(chapters.stops()):
-        taken = [replace(step, chapter=stop.chapter) for step in left
-                 if ranks[step.folder][step.task.label] == rank]
-        if taken and stop.milestone:
-            taken[-1] = replace(taken[-1], milestone=stop.milestone)
-        ordered += taken
-    placed = {step.id for step in ordered}
-    return ordered + [step for step in by_lab if step.id not in placed]
+def _ranks(labs: pathlib.Path, route: Sequence[Step]) -> Dict[str, int]:
+    """chapters.ranks() by id, for every required step of the route's labs that
+    have a first round."""
+    found = {}
+    for folder in {step.folder for step in route}:
+        if tasks.has_first_round(labs / folder):
+            of_lab = tasks.of_lab(labs / folder)
+            ranks = chapters.ranks(of_lab)
+            found.update({task.id: ranks[task.label] for task in of_lab
+                          if not task.optional})
+    return found
+
+
+def _by_deadline(labs: pathlib.Path, by_lab: Sequence[Step],
+                 due: Mapping[str, _due_steps.Due]) -> List[Step]:
+    """Steps that are due at the same time keep the order of self-study. So do
+    the steps that are not assigned, which come last."""
+    ranks = _ranks(labs, by_lab)
+    ordered = sorted(by_lab, key=lambda step: (
+        due[step.id].time if step.id in due else math.inf,
+        ranks.get(step.id, math.inf)))
+    return [replace(step, section=due[step.id].section) if step.id in due
+            else replace(step, is_assigned=False) for step in ordered]
+
+
+def _in_rounds(labs: pathlib.Path, route: Sequence[Step]) -> List[Step]:
+    """The first round ends with the last step that the first store needs. A
+    chapter's opening and its milestones describe that store, so they are
+    shown only where they are true."""
+    ranks = _ranks(labs, route)
+    end = max((at + 1 for at, step in enumerate(route)
+               if ranks.get(step.id, 0) < 0), default=0)
+    first = [replace(step, round=FIRST_ROUND) for step in route[:end]]
+    second = {step.id: replace(step, round=SECOND_ROUND)
+              for step in route[end:]}
+    stops = chapters.stops() if any(step.lab == _STORE for step in first) \
+        else ()
+    on_route = {step.id for step in route}
+    for rank, stop in enumerate(stops):
+        in_chapter = {name for name, at in ranks.items() if 0 <= at < len(stops)
+                      and stops[at].chapter is stop.chapter}
+        so_far = {name for name in in_chapter if ranks[name] <= rank}
+        taken = [name for name in second if name in so_far]
+        if in_chapter <= second.keys():
+            for name in taken:
+                second[name] = replace(second[name], chapter=stop.chapter)
+        if taken and stop.milestone and so_far <= on_route:
+            second[taken[-1]] = replace(second[taken[-1]],
+                                        milestone=stop.milestone)
+    return [*first, *second.values()]
 
 
 def optional(root: pathlib.Path, of_lab: Step, label: str) -> Optional[Step]:
@@ -126,20 +174,3 @@ def optional_with_checks(root: pathlib.Path, of_lab: Step) -> List[Step]:
     return [Step(task, of_lab.folder, of_lab.stack, ())
             for task in tasks.of_lab(root / "labs" / of_lab.folder)
             if task.optional and task.tests]
-
-
-def _graded(root: pathlib.Path, plan: CourseFile) -> Optional[Set[str]]:
-    """The tasks that still have a test; None if the course drops no test."""
-    if not (plan.kit or any(one.parts or one.drop
-                            for one in plan.labs.values())):
-        return None
-    courses = syllabus.apply(plan, frozen_tests.load_all(root, plan.kit))
-    checked = set()
-    for course in older.graded(root, plan.kit, courses):
-        directory = root / "labs" / course.lab.folder
-        for task in tasks.of_lab(directory):
-            if any(SIM in test.worlds
-                   for test in tasks.tests_of(
-                       directory, task, course.lab.with_checks(course.tests))):
-                checked.add(task.id)
-    return checked

@@ -109,18 +109,19 @@ def header(session: Session) -> List[Line]:
     progress, step = session.progress, session.step
     is_held_back = session.passes and not session.is_done
     in_lab = [other for other in progress.required(step)
-              if other.round <= step.round]
+              if other.round <= step.round or progress.is_staged]
     bar = "".join("#" if progress.verdict(one).passed
                   and not (one is step and is_held_back) else
                   ">" if one is step else "."
                   for one in in_lab)
-    required = [other for other in progress.steps if not other.task.optional]
+    required = [other for other in progress.steps if not other.task.optional
+                and (other.is_assigned or not step.is_assigned)]
     # The counts keep their last state while the labs are checked again.
     others = [one for one in required
               if one.lab != step.lab and progress.verdict(one).passed]
     done = bar.count("#") + len(others)
     total = f"{done}/{len(required)} in all labs"
-    if step.round != route.NO_ROUND:
+    if step.chapter or step.round != route.NO_ROUND and not progress.is_staged:
         in_stage = [other for other in required
                     if _stage(other) == _stage(step)]
         done = sum(other in in_stage for other in others) + sum(
@@ -130,7 +131,8 @@ def header(session: Session) -> List[Line]:
         if step.round == route.FIRST_ROUND:
             total += " of 2"
     position = "Optional step" if step.task.optional else \
-        f"Step {progress.position(step)} of {len(bar)}"
+        f"Step {progress.position(step)} of {len(bar)}" \
+        if step.is_assigned else "Step without points"
     return [
         Line(f"{lab_title(progress, step)}  [{bar}]  {bar.count('#')}/"
              f"{len(bar)} done ({total})"), _being_checked(session, others),
@@ -261,20 +263,31 @@ def _some(items: List[str], limit: int) -> str:
     return ", ".join(items[:limit]) + (f" and {more} more" if more > 0 else "")
 
 
+def _group(progress: Progress, step: Step) -> str:
+    """What the list says about a step's place in the course."""
+    parts = []
+    if not step.is_assigned:
+        parts.append("no points")
+    elif step.section and progress.plan.sections[step.section].due:
+        parts.append(f"due {progress.plan.sections[step.section].due}")
+    elif step.round != route.NO_ROUND and not progress.is_staged:
+        parts.append(f"round {step.round}")
+    if step.chapter:
+        parts.append(f"{_stage(step)}: {step.chapter.title}")
+    return ", ".join(parts)
+
+
 def task_list(progress: Progress, marked: Step
               ) -> List[Tuple[Optional[Step], Line]]:
     """A line for each lab and each task."""
     lines: List[Tuple[Optional[Step], Line]] = []
     for at, step in enumerate(progress.steps):
-        previous = progress.steps[at - 1]
+        previous, group = progress.steps[at - 1], _group(progress, step)
         if not at or step.lab != previous.lab or \
-                _stage(step) != _stage(previous) and not step.task.optional:
+                group != _group(progress, previous) and not step.task.optional:
             title = lab_title(progress, step)
-            if step.chapter:
-                title += f" (round 2, {_stage(step)}: {step.chapter.title})"
-            elif step.round != route.NO_ROUND:
-                title += f" ({_stage(step)})"
-            lines.append((None, Line(title, BOLD)))
+            lines.append((None, Line(f"{title} ({group})" if group else title,
+                                     BOLD)))
         state = _state(progress, step)
         lines.append((step, Line(
             f"{'>' if step is marked else ' '} {state:<8} "
@@ -289,5 +302,8 @@ def score(session: Session) -> List[Line]:
         return [Line("Running all tests of this lab...")]
     if not outcome.passed:
         return list(map(Line, outcome.problem))
+    step = session.step
+    name = step.lab if step.section in ("", step.lab) else \
+        f"--deadline {step.section}"
     return [*map(Line, outcome.table), Line(),
-            Line(f"For the full report, run: grader/grade {session.step.lab}")]
+            Line(f"For the full report, run: grader/grade {name}")]

@@ -37,7 +37,9 @@ class Job(NamedTuple):
         if self.kind == PREPARE:
             return [PREPARE, lab]
         if self.kind == SCORE:
-            return [lab, "--no-memory-checks"]
+            section = self.steps[0].section
+            deadline = [f"--deadline={section}"] if section else []
+            return [lab, *deadline, "--no-memory-checks"]
         names = [f"{lab}/{own_tests.PART}"] if self.kind == OWN_TESTS else \
             [one.id for one in self.steps]
         names += ["--world", "sim"]
@@ -171,9 +173,12 @@ class Session:
             stretch = self.progress.stretch(self.step)
             behind = [step for step in later if step in stretch]
             behind += steps[:steps.index(stretch[0])]
-        return self.progress.first_open([
-            *self.blockers(), *self.broken(), *chosen, *behind, *later,
-            *steps[:at]], unseen=self._unseen_among(later))
+        candidates = [*self.blockers(), *self.broken(), *chosen, *behind,
+                      *later, *steps[:at]]
+        if self.step.is_assigned:
+            candidates.sort(key=lambda step: not step.is_assigned)
+        return self.progress.first_open(candidates,
+                                        unseen=self._unseen_among(later))
 
     def skipped_before(self) -> List[Step]:
         """The skipped steps whose code the current step may lack."""
@@ -207,7 +212,7 @@ class Session:
     def next_optional(self) -> Optional[Step]:
         """The optional step with a check that is on offer, if any."""
         step = self.step if self.step.task.optional else self.finished_lab()
-        if step is None:
+        if step is None or self.progress.after(step):
             return None
         found = self.progress.add_optional(step)
         if step in found:

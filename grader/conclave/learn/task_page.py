@@ -50,7 +50,7 @@ def _chapters(progress: Progress, step: Step) -> str:
     """On the second round's first screen, its chapters with their faults."""
     in_chapters = [other for other in progress.steps
                    if other.chapter and not other.is_extra]
-    if in_chapters[:1] != [step]:
+    if in_chapters[:1] != [step] or progress.is_staged:
         return ""
     counts = collections.Counter(
         other.chapter for other in in_chapters if other.chapter)
