@@ -1,4 +1,4 @@
-"""The reference solution as it is at a deadline: only the steps that are due."""
+"""The reference solution at a deadline, with only the steps that are due."""
 
 from __future__ import annotations
 

@@ -153,8 +153,8 @@ def _unknown(name: str, scope: Sequence[Course],
     if folder:
         lab = scope[0].lab
         if rest.upper() in lab.parts:
-            return (f"this course grades no test of part {rest.upper()} of lab "
-                    f"{lab.name}; to check one of its steps, name the step")
+            return (f"this course grades no test of {lab.name}/{rest}; to "
+                    "check a step of that part, name the step")
         if len(rest) == 1:
             return (f"lab {lab.name} has no part '{rest}'; its parts are "
                     + ", ".join(lab.parts))

@@ -163,7 +163,9 @@ def assigned_hours(directory: pathlib.Path, course: Course) -> str:
     """A lab's estimate, such as "8-12", for the steps that are assigned."""
     found = course.lab.last_step and hours(
         directory, course, len(assigned(directory, course)))
-    return "-".join(map(str, sorted(set(found)))) if found else course.lab.hours
+    if not found:
+        return course.lab.hours
+    return "-".join(map(str, sorted(set(found))))
 
 
 def hours(directory: pathlib.Path, course: Course, count: int,

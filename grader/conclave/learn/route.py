@@ -149,8 +149,9 @@ def _in_rounds(labs: pathlib.Path, route: Sequence[Step]) -> List[Step]:
         else ()
     on_route = {step.id for step in route}
     for rank, stop in enumerate(stops):
-        in_chapter = {name for name, at in ranks.items() if 0 <= at < len(stops)
-                      and stops[at].chapter is stop.chapter}
+        in_chapter = {
+            name for name, at in ranks.items()
+            if 0 <= at < len(stops) and stops[at].chapter is stop.chapter}
         so_far = {name for name in in_chapter if ranks[name] <= rank}
         taken = [name for name in second if name in so_far]
         if in_chapter <= second.keys():
