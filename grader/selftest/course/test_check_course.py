@@ -1,15 +1,23 @@
 """`make check-course` and the platform packages grade the reference."""
 
+import json
 import os
 import pathlib
+import random
 import shutil
 import subprocess
 import tempfile
 import unittest
 
+import generated_courses as generated
+from conclave.course import deadline_steps, discover, tasks
+from full_run import IS_FULL
+from packing import _deadline_solution
+from packing.course import by_deadline
 from paths import ROOT
 
-SLOW = 5
+SLOW = 25
+WARM_UP = "[lab rpc]\nparts = warmup\npoints = warmup: 20\n"
 TEST = '''from conclave import test
 
 
@@ -22,15 +30,14 @@ async def unseen(c):
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class CheckCourse(unittest.TestCase):
-    def make(self, passes, *args):
+    def make(self, passes, *args, labs=WARM_UP):
         top = pathlib.Path(tempfile.mkdtemp(prefix="cv-test-"))
         self.addCleanup(shutil.rmtree, top)
         (top / "more" / "1-rpc").mkdir(parents=True)
         (top / "more/1-rpc/tests.py").write_text(TEST.format(passes=passes))
         (top / "secret").write_text("a secret for this test only")
         (top / "course.ini").write_text(
-            "[course]\nsecret = secret\nhidden = more\n"
-            "[lab rpc]\nparts = warmup\npoints = warmup: 20\n")
+            "[course]\nsecret = secret\nhidden = more\n" + labs)
         done = subprocess.run(["make", "-s", *args, f"ARGS=--out {top}/out"],
                               cwd=ROOT,
                               text=True,
@@ -53,3 +60,55 @@ class CheckCourse(unittest.TestCase):
         self.assertFalse(is_written)
         self.assertIn("rpc/unseen (failed): the possible", output)
         self.assertIn("--replay rpc/unseen:", output)
+
+    def test_a_test_that_needs_a_step_of_a_later_deadline_is_named(self):
+        status, output, _ = self.make(
+            True, "check-course", "LABS=election", labs=generated.text_of([
+                generated.Deadline("rpc", "rpc.first", "2d", 1),
+                generated.Deadline("election", "election", "1", 2),
+                generated.Deadline("rpc", "rpc.rest", "8a", 3)
+            ]).removeprefix("[course]\n"))
+        self.assertNotEqual(status, 0)
+        self.assertIn("[lab election] grades election/adopts_term, which the "
+                      "reference solution fails if it ends at rpc/2d, "
+                      "election/1", output)
+
+
+class GeneratedDeadlines(unittest.TestCase):
+    """The earlier labs are complete, because random deadlines need not fit
+    each other. CI grades only the deadline with the fewest tests."""
+
+    def score(self, text, title, course, step):
+        with tempfile.TemporaryDirectory() as directory:
+            top = pathlib.Path(directory)
+            (top / "course.ini").write_text(text)
+            _deadline_solution.write(ROOT, course, {course.lab.folder: step},
+                                     top / "labs")
+            subprocess.run(
+                ["grader/grade", "--deadline", title, "--submission",
+                 top / "labs", "--hidden", "solution/hidden", "--world=sim",
+                 "--seeds=5%", "--no-memory-checks", "--json", top / "json"],
+                cwd=ROOT, stdout=subprocess.DEVNULL,
+                env={**os.environ, "CONCLAVE_COURSE": str(top / "course.ini")})
+            return json.loads((top / "json").read_text())["score"]
+
+    def test_only_the_solution_with_every_graded_step_gets_full_points(self):
+        labs = discover.load_all(ROOT / "labs", ["kv"])
+        for seed in range(3 if IS_FULL else 1):
+            text = generated.text_of(generated.deadlines(random.Random(seed)))
+            sections = by_deadline(ROOT, generated.plan_of(text), labs)
+            titles = sorted(sections, key=lambda key: len(sections[key].tests))
+            for title in titles if IS_FULL else titles[:1]:
+                course = sections[title]
+                directory = ROOT / "labs" / course.lab.folder
+                steps = deadline_steps.assigned(directory, course)
+                graded = [step for step in steps if step.code and any(
+                    test.points and not test.hidden for test
+                    in tasks.tests_of(directory, step, course.tests))]
+                most = sum(course.points().values())
+                with self.subTest(steps[-1].id):
+                    self.assertEqual(
+                        self.score(text, title, course, steps[-1]), most)
+                    for before in steps[:steps.index(graded[-1])][-1:]:
+                        self.assertLess(
+                            self.score(text, title, course, before), most)

@@ -1,5 +1,5 @@
-"""A hidden test passes on the reference solution cut off after the test's
-part, so a course that drops the later parts can keep it."""
+"""A hidden test passes on the reference solution cut off after the test's step
+or part, so a course that ends there can keep it."""
 
 import pathlib
 import shutil
@@ -7,24 +7,12 @@ import subprocess
 import tempfile
 import unittest
 
-from conclave.course import discover, official, tasks
+from conclave.course import deadline_steps, discover, official, tasks
 from paths import ROOT
 from task_cuts import Tasks
 
 SLOW = 10
 HIDDEN = ROOT / "solution" / "hidden"
-
-
-def last_task_of(course, part):
-    """The label of the last task that a part's public tests, or those of an
-    earlier part, need. It is None for the last part."""
-    directory = ROOT / "labs" / course.lab.folder
-    every = [one for one in tasks.of_lab(directory) if not one.optional]
-    last = max((tasks.checked_by(directory, one.name, one.part)
-                for one in course.tests
-                if not one.hidden and one.part <= part),
-               key=every.index)
-    return None if last is every[-1] else last.label
 
 
 class HiddenParts(unittest.TestCase):
@@ -42,20 +30,21 @@ class HiddenParts(unittest.TestCase):
                  "--seeds", "5"], cwd=ROOT, text=True, stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT)
 
-    def test_no_hidden_test_needs_a_later_part(self):
+    def test_no_hidden_test_needs_a_later_step(self):
         checked = 0
         for course in official.with_hidden(HIDDEN,
                                            discover.load_all(ROOT / "labs")):
             lab, hidden = course.lab, [one for one in course.tests
                                        if one.hidden]
             self.assertTrue(all(one.tested_part for one in hidden), lab.name)
-            for part in sorted({one.tested_part for one in hidden}):
-                task = last_task_of(course, part)
-                if lab.elective or task is None:
+            directory = ROOT / "labs" / lab.folder
+            for task in deadline_steps.required(directory)[:-1]:
+                names = [test.name
+                         for test in tasks.tests_of(directory, task, hidden)]
+                if lab.elective or not names:
                     continue
                 checked += 1
-                with self.subTest(lab.name, part=part, task=task):
-                    done = self.grade(lab, task, [
-                        one.name for one in hidden if one.tested_part == part])
+                with self.subTest(task.id):
+                    done = self.grade(lab, task.label, names)
                     self.assertEqual(done.returncode, 0, done.stdout[-3000:])
         self.assertGreaterEqual(checked, 4)
