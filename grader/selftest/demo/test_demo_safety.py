@@ -161,6 +161,16 @@ class RedLine(unittest.TestCase):
                     self.safety.take_loss("load:0 was missing after 7")
                 self.assertEqual(bool(self.safety.alarm), is_broken, data[:20])
 
+    def test_a_typed_write_may_be_overwritten_before_its_reply(self):
+        for other, is_broken in (b"a", False), (b"b", True):
+            self.start()
+            finish = self.safety.follow(Request(["set", "a", "mine"]))
+            self.apply(1, entry(command(16, b"a", value=b"mine")))
+            self.apply(1, entry(command(16, other, value=b"theirs")))
+            finish(b"OK")
+            self.safety.follow(Request(["get", "a"]))(b"theirs")
+            self.assertEqual(bool(self.safety.alarm), is_broken, other)
+
     def test_the_loads_loss_counts_unless_another_client_wrote_its_key(self):
         own = entry(command(1, b"load:0"), command(16, b"load:0", value=b"7"))
         for data, is_broken in (
