@@ -34,7 +34,7 @@ Solutions = Mapping[str, Mapping[str, FrozenSet[str]]]  # by name, then by file
 
 
 class Match(NamedTuple):
-    solution: str           # its name in shipped.solutions()
+    solution: str           # its name in shipped.py
     files: Tuple[str, ...]  # of that solution
     found: int              # of these files' sequences
     total: int
@@ -49,6 +49,8 @@ class Match(NamedTuple):
             return f"the solution '{name}' in solution/right"
         if kind == "selftest":
             return f"the solution '{name}' in grader/selftest"
+        if kind == "model":
+            return f"the kit's model answer after step {name}"
         return "the reference solution" + (f" of kit {name}" if name else "")
 
 
@@ -124,9 +126,10 @@ def dictated(stage: str) -> FrozenSet[str]:
 @functools.lru_cache(maxsize=None)
 def _solutions(stage: str) -> Solutions:
     own = functools.cache(lambda code: _of_shipped(code) - given(stage))
+    solutions = {**shipped.solutions(stage), **shipped.model_answers(stage)}
     return {name: {file: own(code) for file, code in files.items()
                    if own(code)}
-            for name, files in shipped.solutions(stage).items()}
+            for name, files in solutions.items()}
 
 
 def own_count(stage: str, code: str) -> int:

@@ -7,6 +7,7 @@ import pathlib
 import tarfile
 from typing import Dict, List, Mapping
 
+from conclave.common.failure import GraderError
 from conclave.course import kit, starters
 from conclave.course.spec import kit_order
 from skeleton import BEGIN, make_skeleton
@@ -75,6 +76,20 @@ def solutions(stage: str) -> Mapping[str, Files]:
         if _sources(directory):
             found[f"selftest-{directory.parent.name}"] = _sources(directory)
     return found
+
+
+def model_answers(stage: str) -> Mapping[str, Files]:
+    """What a self-study workspace installs after each step, as "model-STEP",
+    apart from comments."""
+    # Few reports need these.
+    from authoring.c_edits import BadEdit
+    from authoring.partial import Partial
+
+    try:
+        partial = Partial(ROOT / "solution" / stage)
+    except (BadEdit, GraderError):
+        return {}  # A course may have edited the lab or its solution.
+    return {f"model-{label}": partial.after(label) for label in partial.labels}
 
 
 def starter(stage: str, is_open: bool = False, number: str = "") -> Files:

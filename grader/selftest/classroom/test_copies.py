@@ -6,9 +6,12 @@ import re
 import shutil
 from unittest import mock
 
+from authoring import model
+from authoring.partial import Partial
 from class_results import Results, invented, one_lab, one_test
 from classroom.reports import copies, near_copies, shipped, similarity
 from classroom.results import store
+from full_run import IS_FULL
 from honest_class import STEPS, election
 from paths import ROOT
 
@@ -38,6 +41,17 @@ class Copies(Results):
                 match = copies.find(
                     stage, [disguised(code, rng) for code in files.values()])
                 self.assertGreater(match.found, 0.95 * match.total, name)
+
+    def test_the_model_answer_of_each_step_is_found_unless_it_is_short(self):
+        for stage in ROOT.glob("solution/[0-9]*-*" if IS_FULL
+                               else "solution/2-election"):
+            partial = Partial(stage)
+            for label in partial.labels:
+                files = model.files(partial, partial.after(label)).values()
+                if sum(copies.own_count(stage.name, code)
+                       for code in files) >= copies.LEAST_COUNT:
+                    self.assertTrue(copies.find(stage.name, files),
+                                    (stage.name, label))
 
     def test_one_large_file_is_enough(self):
         code = (ROOT / "solution/5-kv/state.c").read_text()
