@@ -1,11 +1,15 @@
-"""The table in grade.txt, from the tests' points to the gradebook."""
+"""grade.txt, whose table leads from the tests' points to the gradebook."""
 
 from __future__ import annotations
 
 from typing import List, Mapping, NamedTuple
 
+from adapters import shown
+
 from ..common import cells
 from ..marks.marks import Mark
+from ..results.store import Graded
+from ..roster.identity import label
 
 
 class Gradebooks(NamedTuple):
@@ -36,3 +40,40 @@ def lines(mark: Mark, gradebooks: Gradebooks) -> List[str]:
         rows.append(("", cell, "In the gradebook, as the staff posted it"))
     return [f"{points:>8}{total:>8}  {text}".rstrip()
             for points, total, text in rows]
+
+
+def grade_text(one: Graded, mark: Mark, gradebooks: Gradebooks = Gradebooks()
+               ) -> str:
+    """grade.txt: what a student is sent."""
+    if mark.pending or mark.excused:
+        return f"{label(one)}: {mark.total}\n" + \
+            f"\nThis lab does not count: {mark.excused}\n" * bool(mark.excused)
+    view = shown.names_only({"labs": one.labs})
+    parts = [f"{label(one)}: {mark.total}", ""]
+    parts += map(view.without_secrets, lines(mark, gradebooks))
+    summed = {text for text, _ in mark.items}
+    remarks = [f"  {view.without_secrets(step)}" for step in mark.steps
+               if step not in summed]
+    if remarks:
+        parts += ["", "Included above:", *remarks]
+    if one.meta.get("with"):
+        parts += ["", f"Submitted together with {one.meta['with_name']}."]
+    if mark.why:
+        heading = "Why it is 0" if mark.final <= 0 else "Look at this first"
+        parts += ["", f"{heading}: {view.without_secrets(mark.why)}"]
+    for name, heading in (("notes", "Notes on your files:"),
+                          ("findings", "Unexpected files or actions:")):
+        found = [sentence for sentence in view.public(one.meta.get(name, ()))
+                 if sentence != mark.why and f"  {sentence}" not in parts]
+        if found:
+            parts += ["", heading, *(f"  {sentence}" for sentence in found)]
+    if mark.undecided:
+        parts += ["", "Provisional: the grader itself failed in some tests. "
+                  "They give no points until", "your instructor has reviewed "
+                  "them."]
+    if not one.meta["sha256"]:
+        return "\n".join(parts) + "\n"
+    parts += ["", "Content {}, kit {}, grader {}, sandbox {}, {}".format(
+        str(one.meta["sha256"])[:16], *(one.meta.get(name, "?") for name in (
+            "kit", "grader", "sandbox", "options")))]
+    return "\n".join(parts) + "\n"
