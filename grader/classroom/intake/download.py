@@ -19,7 +19,7 @@ from typing import Dict
 from ..common.trouble import Trouble
 from ..results import store
 from . import archives, entries
-from .platforms import MAX_METADATA_BYTES, METADATA
+from .platforms import MAX_METADATA_BYTES, METADATA, by_address
 from .unpack import MAX_ARCHIVE_BYTES
 
 MAX_BYTES, MAX_MEMBERS = 8 << 30, 1_000_000  # of a download, unpacked
@@ -35,7 +35,8 @@ def opened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
                       "a directory with one directory or archive per student")
     inside = [one for one in path.iterdir()
               if not entries.is_clutter(one.name)]
-    if len(inside) == 1 and (inside[0] / METADATA).is_file():
+    if len(inside) == 1 and ((inside[0] / METADATA).is_file()
+                             or any(map(by_address, inside[0].glob("*@*")))):
         return inside[0]
     return path
 

@@ -180,8 +180,13 @@ def _whose(path: pathlib.Path, said: Optional[Said]) -> str:
 
 
 def _latest(paths: Sequence[pathlib.Path]) -> Entry:
-    """The last of the attempts that a platform tells apart by their times."""
-    return entry_of(*_submitted_at(paths, max(map(_when, paths))))
+    """The last of the attempts that a platform tells apart by their times or
+    numbers."""
+    said = {path: said_by_name(path) or Said("")
+            for path in _submitted_at(paths, max(map(_when, paths)))}
+    last = {one.question: one.number
+            for one in sorted(said.values(), key=lambda one: one.number)}
+    return entry_of(*(path for path, one in said.items() if one.number == last[one.question]))
 
 
 def paths_at(entry: Entry, when: Optional[str]) -> List[pathlib.Path]:
