@@ -79,6 +79,7 @@ class Posted:
 
     def write(self, platform: str, data: bytes, told: Class) -> None:
         self._data[platform] = _digest(told)
+        self._data[f"{platform}: dropped"] = _dropped(told)
         self._save()
         partial = self.path(platform).with_suffix(".part")
         partial.write_bytes(data)
@@ -92,10 +93,21 @@ class Posted:
         inputs = [path.resolve() for path in spared if path]
         stale = [one for one in PLATFORMS if self._exists(one)
                  and self.path(one).resolve() not in inputs
-                 and (told is None or self._data.get(one) != _digest(told))]
+                 and (told is None or not self._is_current(one, told))]
         for platform in stale:
             self.path(platform).unlink()
         return stale
+
+    def _is_current(self, platform: str, told: Class) -> bool:
+        """A file may have a grade for missing work, which the digest omits.
+        Kits up to 1.11 did not record the drops."""
+        dropped = _dropped(told)
+        return bool(self._data.get(platform) == _digest(told) and
+                    self._data.get(f"{platform}: dropped", dropped) == dropped)
+
+
+def _dropped(told: Class) -> List[str]:
+    return sorted(one.student for one in told.dropped)
 
 
 def _digest(told: Class) -> str:

@@ -1,9 +1,9 @@
 """Decides which of a student's attempts counts.
 
-It is the last attempt that was made before the lab closed for the student, or
-else the last of all. Grading asks which attempt to grade. Each report asks
-again, because times and extensions change; a student whose result is for
-another attempt is pending.
+It is the last attempt that is not too late to earn points, or else the last of
+all. A team's is the last that earns points for the most members. Grading asks
+which attempt to grade. Each report asks again, because times, extensions and
+slip days change; a student whose result is for another attempt is pending.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from typing import Dict, List, Optional, Sequence
 from conclave.common import times
 from conclave.common.times import Time
 
+from ..common.notice import notice
 from ..intake.attempt import COMMIT, SAVED, TAG, Attempt, graded_in
 from ..results import history, store
 from ..results.sources import Sources
@@ -22,6 +23,9 @@ from ..results.store import Graded
 from ..roster import identity, people
 from . import deadlines, lateness
 from .lateness import Late
+
+OTHER_ATTEMPT = ("with these times and deadlines, another attempt or commit "
+                 "counts; run the grading command again")
 
 
 class Attempts:
@@ -43,8 +47,8 @@ class Attempts:
         one, late = self._teams[student][0], self._late
         offered = [Attempt(*each) for each in one.meta.get("offered", ())]
         time = lateness.last_submitted(one, late)
-        if time and late and lateness.is_closed(one, time, late):
-            earlier = self._last_open(one, late, [
+        if time and late and self._shut_out(student, time, late):
+            earlier = self._earlier(student, time, late, [
                 *(each for each in offered if each.kind != COMMIT),
                 *self._saved(student, one, time)])
             if earlier:
@@ -68,16 +72,43 @@ class Attempts:
                 saved.append(Attempt(SAVED, old.work, own[-1], old.is_late))
         return saved
 
-    @staticmethod
-    def _last_open(one: Graded, late: Late, attempts: Sequence[Attempt]
-                   ) -> Optional[Attempt]:
+    def _shut_out(self, student: str, time: Time, late: Late) -> List[Graded]:
+        """The team's members for whom work of this time is too late."""
+        return [one for one in self._teams[student]
+                if not one.meta.get("dropped")
+                and lateness.is_closed(one, time, late)]
+
+    def _earlier(self, student: str, last: Time, late: Late,
+                 attempts: Sequence[Attempt]) -> Optional[Attempt]:
+        """The newest of those that shut out the fewest, and fewer than the
+        last attempt does."""
         def moment(attempt: Attempt) -> datetime.datetime:
             return times.earliest(times.from_iso(attempt.when), late.zone) \
                 if attempt.when else late.due
 
-        found = [each for each in attempts
-                 if not lateness.is_closed(one, moment(each), late)]
-        return max(found, key=moment) if found else None
+        best, fewest = None, len(self._shut_out(student, last, late))
+        for attempt in sorted(attempts, key=moment, reverse=True):
+            count = len(self._shut_out(student, moment(attempt), late))
+            if count < fewest:
+                best, fewest = attempt, count
+        return best
+
+    def warnings(self) -> List[str]:
+        """About last attempts that are too late for only part of a team."""
+        found, late = [], self._late
+        for student, team in self._teams.items():
+            time = lateness.last_submitted(team[0], late)
+            if not (late and time and lateness.earlier_attempt(team[0])):
+                continue
+            shut_out = self._shut_out(student, time, late)
+            if 0 < len(shut_out) < sum(not one.meta.get("dropped")
+                                       for one in team):
+                found.append(notice(
+                    "partner-too-late", "the team's last attempt is too late "
+                    "only for {}, but an earlier one counts for all members; "
+                    "to count the last, give an extension",
+                    "; ".join(map(identity.label, shut_out))))
+        return found
 
     def hold_back(self, sources: Sources) -> None:
         """Makes students pending whose code and time do not belong together.
@@ -95,9 +126,7 @@ class Attempts:
             return ("git finds no commit for the submission time; correct "
                     "the time, or fetch the clone's whole history and tags, "
                     "and grade again")
-        return "" if wanted == graded_in(one.meta) else (
-            "with these times and deadlines, another attempt or commit "
-            "counts; run the grading command again")
+        return "" if wanted == graded_in(one.meta) else OTHER_ATTEMPT
 
     def _other_time(self, student: str, one: Graded, sources: Sources) -> str:
         """Whether a platform's work has another attempt's time."""
@@ -204,4 +233,4 @@ def explanation(one: Graded, late: Optional[Late]) -> str:
                 if attempt.kind == COMMIT else "")
     which = f"the submission of {times.from_iso(attempt.when)}" \
         if attempt.when else "an earlier submission"
-    return f"{which} was graded, because the last came after the lab closed"
+    return f"{which} was graded, because the last was too late to earn points"

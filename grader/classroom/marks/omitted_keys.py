@@ -67,6 +67,7 @@ def shut_out(plan: CourseFile, section: Assignment, rows: Sequence[Graded],
                 {})
         except Trouble:  # The other deadline's own report gives its errors.
             continue
+        lenient = replace(lenient, used=late.used)
         for row in rows:
             time = lateness.last_submitted(row, late)
             if time and lateness.is_closed(row, time, late) \

@@ -48,7 +48,9 @@ class Term:
         rows, warnings = everyone(results, own, inputs, labs)
         directory = identity.Directory(rows)
         late = self.policy(results, inputs, rows, labs, warnings)
-        attempts.Attempts(results, rows, late).hold_back(inputs.sources)
+        submitted = attempts.Attempts(results, rows, late)
+        submitted.hold_back(inputs.sources)
+        warnings += submitted.warnings()
         deadlines.hold_back(rows, late)
         points, more = manual.resolved(inputs.columns, directory)
         # Until a result exists, test names cannot be checked.
@@ -100,6 +102,8 @@ class Term:
         inputs = self.inputs(results)
         rows, _ = everyone(results, own, inputs, labs)
         late = self.policy(results, inputs, rows, labs, [])
+        if late and late.earlier:  # Its slip days may select another attempt.
+            attempts.Attempts(results, rows, late).hold_back(inputs.sources)
         spent = [(one, lateness.penalty_of(one, late)
                   if late and not one.meta.get("absent")
                   else lateness.Penalty()) for one in rows]
@@ -134,8 +138,10 @@ class Term:
             earlier[path]: self.penalties(path) for path in inputs.earlier})
         if missing:
             late = dataclasses.replace(late, used=known["used"])
-            inputs.lines.append(f"{missing[0]} was not found, so earlier slip "
-                                "days count as in the last report")
+            line = (f"{missing[0]} was not found, so earlier slip days count "
+                    "as in the last report")
+            if line not in inputs.lines:  # Grading has asked before.
+                inputs.lines.append(line)
         inputs.sources.slip_days = {"earlier": names, "used": late.used}
         warnings += doubts.about_policy(late, inputs.plan) + more
         return late
@@ -145,9 +151,9 @@ def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
                 ) -> attempts.Attempts:
     """For submissions that need not be graded yet. Trouble."""
     rows, _ = everyone(inputs.results, own, inputs, labs)
-    late = _late(inputs.results, inputs, labs, [])
-    return attempts.Attempts(inputs.results, rows, late and lateness.resolved(
-        late, rows, False, {})[0])
+    term = Term(inputs.plan, inputs.table_format)
+    return attempts.Attempts(inputs.results, rows, term.policy(
+        inputs.results, inputs, rows, labs, []))
 
 
 def _locate(inputs: Inputs, name: str) -> pathlib.Path:

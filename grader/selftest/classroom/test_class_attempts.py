@@ -21,6 +21,9 @@ from intake_class import COURSE, SCORES, IntakeClass
 from paths import ROOT
 
 FIND_TWINS = similarity.find
+STRICT = ("[course]\nzone = UTC\n[late]\nfree_days = 1\npercent_a_day = 100\n"
+          "[lab election]\ndue = 2026-09-01\n{}\n"
+          "[lab rpc]\ndue = 2026-10-01\n")
 
 
 class WithIntake(IntakeClass):
@@ -80,13 +83,56 @@ class Downloads(WithIntake):
                 line = submit(day, score)
                 said = self.do(line)
                 self.assertEqual(self.finals(), [final], said)
-            self.assertIn("after the lab closed", self.do(f"{line} --fresh"))
+            self.assertIn("too late to earn", self.do(f"{line} --fresh"))
             self.assertEqual(self.finals(), ["4"])
             self.write("course.ini", COURSE + "extensions = bob: 2026-10-08")
             self.assertIn("another attempt",
                           self.do("--report rpc-results", 1))
             self.do(line)
             self.assertEqual(self.finals(), ["9"])
+
+    def spend_slip_day(self, more=""):
+        """Bob's only slip day goes to the first of two labs."""
+        self.write("course.ini", STRICT.format(more))
+        self.code("e/Lab_bob_attempt_2026-09-02-09-00-00_a.c", 5)
+        self.do("e --lab election", None)
+
+    def test_a_slip_day_decides_which_attempt_counts(self):
+        self.spend_slip_day()
+        self.blackboard(1, 4)
+        line = self.blackboard(2, 9)
+        self.assertIn("too late to earn points", self.do(line))
+        self.assertEqual(self.finals(), ["4"])
+        self.write("course.ini", STRICT.format("extensions = bob: 2026-09-02"))
+        self.assertIn("4 of 10 -> pending",
+                      self.do("--report election-results", 1))
+        self.do(line)
+        self.assertEqual(self.finals(), ["9"])
+
+    def test_work_that_is_too_late_for_a_partner_erases_nothing(self):
+        self.spend_slip_day()
+        self.write("course.ini", STRICT.format("") + "partners = ann, bob")
+        for day, score in (1, 4), (2, 9):
+            self.code(f"d/Lab_ann_attempt_2026-10-0{day}-09-00-00_a.c", score)
+        self.assertIn("too late only for bob", self.do("d --lab rpc", 1))
+        self.assertEqual(self.finals(), ["4", "4"])
+
+    def test_autolab_and_prairielearn_name_students_by_their_addresses(self):
+        self.write("r.csv", "UID,Submission date\n"
+                   "a_1@x.edu,2026-10-02T09:00:00-05\nb@x.edu,\n")
+        for name in ("{0}_{1}_a.c", "{0}_{0}_{1}_a.c",
+                     "Homework1/{0}_1_lab_1_1_{1}_47{1}_a.c"):
+            for path in "d", "rpc-results":
+                shutil.rmtree(path, ignore_errors=True)
+            for number in 9, 10:
+                self.code("d/" + name.format("a_1@x.edu", number), number)
+            self.code("d/" + name.format("b@x.edu", 1), 3)
+            said = self.do("d --lab rpc --roster r.csv", 1)
+            self.assertRegex(said, "time is known for b@x.edu, .*--roster")
+            self.assertEqual(self.finals(), ["9", "3"])
+            self.assertFalse(os.path.exists("rpc-results/feedback-canvas.zip"))
+        self.assertEqual(platforms.canvas_file("bo_7_51_b@x.edu_1_a.c"),
+                         "b@x.edu_1_a.c")
 
     def test_an_attempt_that_was_pending_for_an_extension_counts(self):
         for submit in self.each_platform():
@@ -95,7 +141,7 @@ class Downloads(WithIntake):
                                          tzinfo=datetime.timezone.utc)
             self.assertIn("no test gives points", self.do(submit(2, 0), 1))
             self.now += datetime.timedelta(days=30)
-            self.assertIn("after the lab closed", self.do(submit(9, 10)))
+            self.assertIn("too late to earn points", self.do(submit(9, 10)))
 
     def test_a_student_is_pending_until_the_grace_period_ends(self):
         due = datetime.datetime(2026, 10, 3, 12, tzinfo=datetime.timezone.utc)

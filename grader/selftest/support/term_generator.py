@@ -37,6 +37,18 @@ def keys(values):
     return "".join(f"{key} = {value}\n" for key, value in values.items())
 
 
+def counted(facts, extended):
+    """Each student's attempts, and whether those of other labs earn points."""
+    found = []
+    for name, lab in facts.labs.items():
+        for student in facts.students:
+            work = model.attempt_of(facts, lab,
+                                    model.author_of(facts, lab, student))
+            found.append((work, name == extended or model.penalty(
+                facts, lab, student, work[1])[0] < 100))
+    return found
+
+
 class Term:
     """One generated term in the current directory of a Results test."""
 
@@ -55,9 +67,13 @@ class Term:
                 lab.late[key] = rng.choice(OWN_LATE[key])
         if rng.random() < 0.3:
             self.facts.late["most_free_days"] = 1
+        self.is_strict = seed % 3 == 2
+        if self.is_strict:  # Late work soon earns nothing without slip days.
+            self.facts.late.update(percent_a_day=rng.choice((50, 100, 100)),
+                                   most_percent=100)
         self.in_force = {name: set() for name in self.facts.labs}
         self.texts, self.log, self.posted_ex = {}, [], set()
-        self.downloads, self.dropped = {}, set()
+        self.downloads = {}
         self.uploads, self.counts = 0, collections.Counter()
         self.is_from_canvas = seed % 2 == 1  # File names have attempts' ids.
         last = list(
@@ -74,6 +90,11 @@ class Term:
 
     def run(self):
         rng, facts = self.rng, self.facts
+        if self.is_strict:  # Are slip days left for a second attempt?
+            student = rng.choice(facts.students)
+            self.submit(LABS[0], student, rng.choice((1, 25, 49)))
+            self.submit(LABS[1], student, -5)
+            self.submit_after_closing(LABS[1], student)
         for _ in range(rng.randint(6, 16)):
             name = rng.choice(list(facts.labs))
             student = rng.choice(facts.students)
@@ -114,7 +135,8 @@ class Term:
     def submit_after_closing(self, name, student):
         if student in self.facts.labs[name].work:
             self.report(name)
-        self.submit(name, student, self.rng.choice((130, 200)))
+        self.submit(name, student,
+                    self.rng.choice((1, 25) if self.is_strict else (130, 200)))
 
     def regrade(self, name, student):
         work = self.facts.labs[name].work
@@ -166,7 +188,7 @@ class Term:
     def drop(self, _, student):
         """The student leaves the roster or returns, and stays in all files."""
         if self.downloads:
-            self.dropped = {student} - self.dropped
+            self.facts.dropped = {student} - self.facts.dropped
 
     def relocate(self, *_):
         """The whole term is moved, or work continues in a copy of it."""
@@ -218,7 +240,7 @@ class Term:
         facts = self.facts
         self.write("roster.csv", "name,id\n" + "".join(
             f"{name},{NAMES.index(name) + 41}\n"
-            for name in facts.students if name not in self.dropped))
+            for name in facts.students if name not in self.facts.dropped))
         self.write("course.ini", "\n".join([
             "[course]\nname = C\nzone = UTC\nroster = roster.csv",
             "secret = secret",
@@ -273,6 +295,10 @@ class Term:
 
     def report(self, name):
         """Edits the files of all labs, and names only what is new to one."""
+        if self.slip_days_decide(name):
+            self.counts["slip days decide"] += 1
+            for earlier in LABS[:LABS.index(name)]:
+                self.report(earlier)
         files = {lab: self.files(lab) for lab in self.facts.labs}
         self.write_course({lab: files[lab][1] for lab in files})
         for lab, (contents, _) in files.items():
@@ -304,6 +330,19 @@ class Term:
         self.posted_ex |= {
             (name, who) for (who, _), (value, _)
             in self.facts.labs[name].overrides.items() if value == EXCUSED}
+
+    def slip_days_decide(self, name):
+        """Whether the choice of an attempt may need the earlier labs."""
+        lab = self.facts.labs[name]
+        for student in self.facts.students:
+            author = model.author_of(self.facts, lab, student)
+            works = {lab.work.get(author), *lab.graded.get(author, ())}
+            for _, hours in works if len(works) > 1 else ():
+                least, most = (model.penalty(self.facts, lab, student, hours,
+                                             spent=days)[0] for days in (0, 9))
+                if least < most == 100:
+                    return name != LABS[0]
+        return False
 
     def export(self, name):
         """Each export has a new name, as Canvas's do."""
@@ -340,8 +379,8 @@ class Term:
             return
         self.checked(*words)
         rows = self.test.table("term.csv", "name")
-        self.test.assertFalse(self.dropped & set(rows))
-        for student in set(self.facts.students) - self.dropped:
+        self.test.assertFalse(self.facts.dropped & set(rows))
+        for student in set(self.facts.students) - self.facts.dropped:
             if any((lab, student) in held for lab in self.facts.labs):
                 self.test.assertEqual(rows[student]["total, %"], HELD)
                 continue
@@ -356,16 +395,16 @@ class Term:
 
     def wanted(self):
         return {key: grade for key, grade in model.grades(self.facts).items()
-                if key[1] not in self.dropped}
+                if key[1] not in self.facts.dropped}
 
     def check_fairness(self, action, facts, name, student):
         before, after = model.grades(facts), model.grades(self.facts)
         lab, test = facts.labs[name], self.test
         is_first = action == "submit" and student not in lab.work and \
             student not in facts.team and not lab.points and not lab.overrides
-        if action == "extend" and model.attempt_of(facts, lab, student) != \
-                model.attempt_of(self.facts, self.facts.labs[name], student):
-            return  # A later attempt counts now, and it may be worse.
+        if action == "extend" and \
+                counted(facts, name) != counted(self.facts, name):
+            return  # The work that counts now may be worse, or use slip days.
         for key, old in before.items():
             if action in ("submit", "regrade", "extend", "override", "excuse"
                           ) and key[1] != student and not (
@@ -384,7 +423,7 @@ class Term:
         page = (results / "index.html").read_text()
         posted = test.table(results / "canvas.csv", "Student") \
             if (results / "canvas.csv").exists() else {}
-        test.assertFalse(self.dropped & set(rows))
+        test.assertFalse(self.facts.dropped & set(rows))
         counted = [row["status"] for row in rows.values()
                    if row["status"] not in (PENDING, EXCUSED)]
         absent = counted.count("no submission")
@@ -433,7 +472,9 @@ class Term:
             with zipfile.ZipFile(path) as sent:
                 for file in sent.namelist():
                     content = sent.read(file).decode()
-                    if not file.endswith("/report.txt"):
+                    if content.startswith("Your team's work"):
+                        self.test.assertNotRegex(content, "Agreed|days? late")
+                    elif not file.endswith("/report.txt"):
                         self.test.assertEqual(content[:3], file[:3])  # its own
                         text += content
         return text

@@ -6,6 +6,7 @@ points, overrides and late entries remember which file holds them.
 
 import math
 from dataclasses import dataclass, field
+from itertools import takewhile
 from types import SimpleNamespace
 
 PENDING, EXCUSED, HELD = "pending", "excused", "held"
@@ -30,6 +31,7 @@ class Facts:
     labs: dict
     late: dict  # the keys of [late]
     team: tuple = ()
+    dropped: set = field(default_factory=set)
 
 
 def column_of(file):
@@ -46,14 +48,26 @@ def days_late(policy, hours, extension=0):
     return math.ceil(hours / 24) if 60 * hours > policy.grace_minutes else 0
 
 
+def penalty(facts, lab, student, hours, is_extended=True, spent=None):
+    """The percentage lost, and the slip days that lower it. At 100, the work
+    is too late to earn points."""
+    if spent is None:
+        before = takewhile(lambda other: other is not lab, facts.labs.values())
+        spent = sum(_grade(facts, other, student)[1] for other in before)
+    policy = policy_of(facts, lab)
+    extension, _ = lab.extensions.get(student, (0, ""))
+    days = days_late(policy, hours, extension if is_extended else 0)
+    free = min(days, max(0, policy.free_days - spent), policy.most_free_days)
+    return 100 if days > policy.closed_after_days else min(
+        policy.most_percent, policy.percent_a_day * (days - free)), free
+
+
 def grades(facts):
     """(lab, student): (points, maximum), PENDING or EXCUSED."""
     found = {}
     for student in facts.students:
-        spent = 0
         for name, lab in facts.labs.items():
-            found[name, student], used = _grade(facts, lab, student, spent)
-            spent += used
+            found[name, student], _ = _grade(facts, lab, student)
             if (student, HELD) in lab.overrides:
                 found[name, student] = PENDING
     return found
@@ -65,22 +79,21 @@ def author_of(facts, lab, student):
 
 
 def attempt_of(facts, lab, author):
-    """The work that counts. Work after closing erases no graded work."""
-    policy = policy_of(facts, lab)
-    free = min(policy.free_days, policy.most_free_days)
+    """The work that counts. Work that is too late for a member of the team
+    erases no graded work."""
+    team = set(facts.team if author in facts.team else [author])
 
-    def is_open(work):
-        days = days_late(policy, work[1], lab.extensions.get(author, (0,))[0])
-        return days <= policy.closed_after_days and 100 > min(
-            policy.most_percent, policy.percent_a_day * (days - free))
+    def earners(work):
+        return sum(penalty(facts, lab, member, work[1])[0] < 100
+                   for member in team & set(facts.students) - facts.dropped)
 
     last = lab.work.get(author, (0, 0))
-    return last if is_open(last) else max(
-        filter(is_open, lab.graded.get(author, ())),
-        key=lambda work: work[1], default=last)
+    return max((work for work in lab.graded.get(author, ())
+                if work != last and earners(work) > earners(last)),
+               key=lambda work: (earners(work), work[1]), default=last)
 
 
-def _grade(facts, lab, student, spent):
+def _grade(facts, lab, student):
     """The grade, and the slip days that it uses."""
     author = author_of(facts, lab, student)
     score, hours = attempt_of(facts, lab, author)
@@ -101,12 +114,9 @@ def _grade(facts, lab, student, spent):
     extension, _ = lab.extensions.get(student, (0, ""))
     policy = policy_of(facts, lab)
     is_pending |= not score and lab.now <= 24 * extension
-    days = days_late(policy, hours, extension)
-    free = min(days, max(0, policy.free_days - spent), policy.most_free_days)
-    percent = 100 if days > policy.closed_after_days else \
-        min(policy.most_percent, policy.percent_a_day * (days - free))
+    percent, free = penalty(facts, lab, student, hours)
     if not (score or earned) or not policy.percent_a_day \
-            or days_late(policy, hours) > policy.closed_after_days:
+            or penalty(facts, lab, student, hours, False)[0] == 100:
         free = 0
     if "total" in own:
         return (own["total"], most), free
