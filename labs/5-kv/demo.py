@@ -204,7 +204,8 @@ DEMO = LabDemo(
             "CAS": "KEY VERSION VALUE"},
     columns=[Column("term", width=5), Column("commit", needs=44),
              Column("applied", needs=90),
-             Column("keys", width=6, needs=40)],
+             Column("keys", width=6, needs=40),
+             Column("base", field="snapshot", width=5, needs=60)],
     details=["PEEK"], entry=entry, value=["PEEK", "{key}"],
     requirements=_REQUIREMENTS,
     stories=[_CUT_OFF, _HALVES, _FIGURE_8, _SLOW_DISK])

@@ -28,8 +28,8 @@ FAULTS = {
     "kv/2a": r"OK.*kv/2b.*kv/2c",
     "persistence/2d": r'"pink"',
     "replication/2c": rf"none was lost.*{_TABLE}",
-    "replication/4c": r"OK.*OK.*step kv/5",
-    "kv/7": r"\) 1.*step kv/10.*\(nil\)",
+    "replication/4c": rf"OK.*OK.*{_TABLE} +base.* 0  fine.*step kv/5",
+    "kv/7": r'\) 1.*\) 2.*"2"',
     "rpc/5a": r"RPC_UNREACHABLE"}
 # What each milestone prints, by the step before it.
 GAINS = {
@@ -40,7 +40,7 @@ GAINS = {
     "kv/2e": r"\) 1.*\) 2.*\) 1.*\) 0.*OK.*\(nil\).*\) 1.*OK",
     "persistence/7b": r'node 1 failed to start.*"blue"',
     "replication/10c": rf"none was lost.*{_TABLE}",
-    "kv/5b": r'OK.*OK.*OK.*"blue"',
+    "kv/5b": r'OK.*OK.*OK.*leader[ \d]+ [1-9]  fine.*"blue"',
     "kv/6": rf"OK.*OK.*{_TABLE}",
     "kv/12": r'\) 1.*\) 1.*killed.*\) 1.*"1"',
     "rpc/7c": r'"hi"',

@@ -314,6 +314,9 @@ class Rounds(WithLabs):
                 if step.milestone]
         self.assertLessEqual(max(map(operator.sub, ends, [0, *ends])), 20)
         self.assertEqual(ends[-1], len(first))
+        ends = [at for at, step in enumerate(steps, 1)
+                if step.milestone and at >= len(first)]
+        self.assertLessEqual(max(map(operator.sub, ends[1:], ends)), 15)
         entered = []
         for last, following in zip(steps, steps[1:]):
             if (last.lab, last.chapter) == (following.lab, following.chapter):
@@ -340,7 +343,7 @@ class Rounds(WithLabs):
             self.assertTrue(last.milestone or chapter == last.chapter)
             self.assertEqual(bool(notices.milestone(session, has_keys=False)),
                              bool(last.milestone))
-        self.assertEqual("".join(entered), "2345" "5" "4" "3" "345" "5")
+        self.assertEqual("".join(entered), "2345" "5" "4" "3" "345" "345" "5")
 
     def finish_first_round(self):
         for folder, label in (("1-rpc", "8a"), (LAB, "7"),
@@ -433,6 +436,17 @@ class Rounds(WithLabs):
                              (then, following))
             if not session.step.task.code:
                 self.passing.add(then)
+
+    def test_a_chapter_in_the_order_of_kit_1_11_continues_where_it_was(self):
+        """That kit sent snapshots before the store took them."""
+        self.finish_first_round()
+        self.solve("5-kv", "2e")
+        self.solve("3-replication", "11")
+        self.solve("4-persistence", "12")
+        self.learn("persistence/13a")
+        self.assertEqual(self.learn().step.id, "persistence/13a")
+        self.solve("4-persistence", "13f")
+        self.assertEqual(self.learn("persistence/13f").following().id, "kv/5a")
 
     def test_a_named_lab_is_finished_and_then_the_round_continues(self):
         self.solve("1-rpc", "6c")

@@ -80,7 +80,7 @@ async def get_at_old_leader(c: Cluster) -> None:
             observed=f"node {old} returned {describe_reply(reply)}")
 
 
-@_step("5a", "A", "A received snapshot replaces the time and the last version",
+@_step("5a", "B", "A received snapshot replaces the time and the last version",
        **_COMPACTING, hint="Take both numbers from the snapshot, whatever the "
        "node held before.")
 async def counters_replaced(c: Cluster) -> None:

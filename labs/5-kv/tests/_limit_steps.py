@@ -68,7 +68,7 @@ async def cas_owns_its_pair(c: Cluster) -> None:
     await _check_calls_pair_change(c, "SET", "a", "2", "XX")
 
 
-@_step("5b", "A", "A snapshot's chunks are bounded", nodes=3,
+@_step("5b", "B", "A snapshot's chunks are bounded", nodes=3,
        config=dict(_COMPACTING["config"], snapshot_chunk_bytes=4000))
 async def chunks_are_bounded(c: Cluster) -> None:
     """A follower is sent a snapshot with 40 values of 8 KB. In that snapshot,

@@ -322,7 +322,7 @@ async def _send_snapshot(c: Cluster, node: int, *meanwhile: Any) -> None:
     await equal_states(c)
 
 
-@_step("5b", "A", "A restored snapshot replaces all pairs", **_COMPACTING,
+@_step("5b", "B", "A restored snapshot replaces all pairs", **_COMPACTING,
        hint="Call pairs_clear at the first chunk.")
 async def state_replaced(c: Cluster) -> None:
     """All keys are deleted while a follower is down."""
