@@ -22,7 +22,7 @@ from . import omitted_keys
 def warnings(plan: CourseFile, courses: Sequence[Course],
              graded: Sequence[Course], lacking: Sequence[str]) -> List[str]:
     """`courses` are the labs as their files define them. `graded` are those to
-    check, as official grading sees them. `lacking` is without_source()."""
+    check, as official grading sees them. `lacking` is not_supplied()."""
     defined = {course.lab.name: course for course in courses}
     found = list(_unused_tests(plan, [course.lab.name for course in graded]))
     for course in graded:
@@ -54,22 +54,19 @@ def before_grading(plan: CourseFile, labs: Sequence[str]) -> List[str]:
     return warnings(
         plan, courses,
         [course for course in graded if course.lab.name in labs or not labs],
-        without_source(plan, courses, ROOT / build_word() / "handout"))
+        not_supplied(plan, courses, ROOT / build_word() / "handout"))
 
 
-def without_source(plan: CourseFile, courses: Sequence[Course],
-                   out: pathlib.Path) -> List[str]:
-    """The labs of which students may have only objects: those that were packed
-    in that form, and those that the course omits, unless their source was
-    packed."""
-    def is_packed(course: Course, form: str) -> bool:
-        return plan.supply.get(course.lab.name) == form or any(out.glob(
-            f"conclave-reference-{course.lab.folder}-{form}-*"))
-
-    return [course.lab.name for course in courses
-            if not is_packed(course, "source")
-            and (is_packed(course, "objects")
-                 or plan.labs and course.lab.name not in plan.labs)]
+def not_supplied(plan: CourseFile, courses: Sequence[Course],
+                 out: pathlib.Path) -> List[str]:
+    """The labs that students may not have written, although `supply` does not
+    list them: those whose solution was packed, and those that the course
+    omits."""
+    labs = [course.lab for course in courses
+            if course.lab.name not in plan.handed_out]
+    return [lab.name for lab in labs
+            if any(out.glob(f"conclave-reference-{lab.folder}-*"))
+            or plan.labs and lab.name not in plan.labs]
 
 
 def _unused_tests(plan: CourseFile, labs: Collection[str]) -> Iterator[str]:
