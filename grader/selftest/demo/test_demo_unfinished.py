@@ -13,8 +13,7 @@ from paths import ROOT
 from store_client import wait_until
 
 SLOW = 40
-_SPREAD = "shard move 1 11 12 13 14 15"
-# By step or lab: the lines to type, and a pattern for the output.
+# By step: the lines to type, and a pattern for the output.
 INVITATIONS = {
     "kv/1b": (
         ["set a blue", "kill leader", "get a", "incr n", "snapshot"],
@@ -23,16 +22,6 @@ INVITATIONS = {
     "kv/6": (
         ["load 64", "sleep 2", "kill leader", "wait", "load 0"],
         "none was lost",
-    ),
-    "register": (["set a 1", "kill 1 2", "get a"], '"1"'),
-    "sharding": (
-        ["load 4", "sleep 2", _SPREAD, "kill 7 8 9", "load 0"],
-        "OK.*none was lost",
-    ),
-    "transactions": (["txn transfer 30 alice bob"], r"2\) \(integer\) \d*0"),
-    "gossip": (
-        ["partition 1 2", "@1 sadd set a", "@3 sadd set b", "heal"],
-        r"\(integer\) 1.*\(integer\) 1",
     ),
 }
 # Commands that the first round's store lacks, and the steps that they name.
@@ -90,9 +79,7 @@ class Unfinished(unittest.TestCase):
     def test_every_invitation_works_at_its_step(self):
         for step in inviting_steps():
             with self.subTest(step):
-                lines, pattern = (
-                    INVITATIONS.get(step) or INVITATIONS[step.split("/")[0]]
-                )
+                lines, pattern = INVITATIONS[step]
                 demo = self.start(step)
                 self.assertRegex(
                     demo.do(*lines), re.compile(pattern, re.DOTALL)
