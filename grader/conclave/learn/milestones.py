@@ -48,8 +48,15 @@ def _parsed(progress: Progress, step: Step, text: str) -> Optional[Milestone]:
 
 
 def just_reached(session: Session) -> Optional[Milestone]:
-    step = session.just_done()
-    return of(session.progress, step) if step else None
+    """A step without code counts as started at once, so the milestone before
+    it stays on offer."""
+    progress, step = session.progress, session.just_done()
+    found = of(progress, step) if step else None
+    at, task = progress.steps.index(session.step), session.step.task
+    if found is None and at and not (task.code or task.optional) and \
+            progress.is_done(progress.steps[at - 1]):
+        return of(progress, progress.steps[at - 1])
+    return found
 
 
 def offered(session: Session) -> Optional[Milestone]:

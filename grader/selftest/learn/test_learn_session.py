@@ -324,10 +324,12 @@ class Rounds(WithLabs):
             entered.append(following.folder[0])
             self.solve(last.folder, last.task.label)
             self.assertEqual(self.learn(last.id).following().id, following.id)
-            shutil.rmtree(self.top / "build")
+            if following.task.code:
+                shutil.rmtree(self.top / "build")
             session = self.learn()
             self.assertEqual(session.step.id, following.id)
-            self.assertFalse(session.shows_failure, following.id)
+            self.assertEqual(session.shows_failure, not following.task.code,
+                             following.id)
             chapter = following.chapter
             stage = f"chapter {chapter.number}" if chapter else "round 1"
             self.assertIn(stage, screen.header(session)[0].text)
@@ -441,6 +443,7 @@ class Rounds(WithLabs):
         """That kit sent snapshots before the store took them."""
         self.finish_first_round()
         self.solve("5-kv", "2e")
+        self.learn("kv/2e")
         self.solve("3-replication", "11")
         self.solve("4-persistence", "12")
         self.learn("persistence/13a")
