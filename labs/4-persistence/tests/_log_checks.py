@@ -18,6 +18,7 @@ from ._corruption import _overwritten, _replace_disk
 from .batches import _LONG_FILE, _damage_long_file
 from .damage import check_kept, check_refusal, with_entries
 from .faults import FILES, said
+from .log import _restart_with_disk_errors
 from .seat import Seat, sit, sit_again, sit_or_refused
 from .words import CALM, DAMAGE, DURABLE, GROUP, SLOW_US, commands, has_book
 
@@ -268,12 +269,7 @@ async def unreadable_log(c: Cluster) -> None:
     """Each of the first disk operations of a restart fails in turn."""
     two, = await sit(c, 2)
     await _store(two, commands("entry ", 3, 3000))
-    for n in range(1, 13):
-        await c.power_cut(1)
-        await c.disk.set(1, error_at=(n, 1))
-        for two in await sit_or_refused(c, 2):
-            await _check_has(c, two, 3, "If listing or reading the segments "
-                                        "fails, return that error.")
+    await _restart_with_disk_errors(c, 3, 1)
 
 
 @_test("Recovery syncs the batches that it reads")

@@ -10,7 +10,7 @@ from conclave import Method, test
 from conclave.language._load import check_ends_under_load
 from conclave_lab_3_replication.full_disk import append_to_stalled_disk
 
-from .seat import Seat, sit, sit_again
+from .seat import Seat, sit, sit_again, sit_or_refused
 from .words import (ALONE, BRISK, CALM, DURABLE, GROUP, KEPT, PATIENT,
                     SLOW_US, SOON_S, _commit_on, back, commands, has_all,
                     leads, write)
@@ -126,14 +126,27 @@ async def _batches_of_every_size(c: Any, two: Seat, last: int, term: int) -> Non
     await append_to_stalled_disk(c, two, term, last)
 
 
+async def _restart_with_disk_errors(c: Any, last: int, term: int) -> None:
+    """Node 1 must refuse to start, or have its log up to the index `last`."""
+    for operation in range(1, 13):
+        await c.power_cut(1)
+        await c.disk.set(1, error_at=(operation, 1))
+        for two in await sit_or_refused(c, 2):
+            c.check(await two.has(term, last, term), node=1,
+                    expected=f"node 1 has entry {last}, which it acknowledged",
+                    observed="the entry is missing after a restart",
+                    hint="If listing or reading the segments fails, return that error.")
+
+
 @test("Entries that a follower acknowledged survive a crash",
       part="A", points=2,
       nodes=2, peers=[2], config=CALM, rule=DURABLE,
       about="term-kept", safety=True)
 async def append_survives(c):
-    """Syncs are slow, and the node crashes as soon as it has replied. Its
-    batches range from one empty entry to thousands, and to several megabytes.
-    Finally, a sync never ends."""
+    """Syncs are slow, and the node crashes as soon as it has replied. Then each
+    of the first disk operations of a restart fails in turn. Later batches range
+    from one empty entry to thousands, and to several megabytes. Finally, a sync
+    never ends."""
     two, = await sit(c, 2)
     await c.disk.set(1, sync_us=SLOW_US)
     last, last_term = 0, 0
@@ -152,6 +165,9 @@ async def append_survives(c):
                 hint="The entries must be on disk when await_store_sync "
                      "returns OK, before the reply to AppendEntries is sent.")
     if c.proxy.name == "sim":
+        await _restart_with_disk_errors(c, last, last_term)
+        await c.disk.set(1, error_at=(0, 0))
+        two, = await sit_again(c, 2)
         await _batches_of_every_size(c, two, last, last_term)
 
 

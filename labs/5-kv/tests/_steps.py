@@ -17,6 +17,7 @@ from .state import _check_one_moment
 from .values import _check_large_transaction
 from .words import (ALONE, BRISK, HOUR_MS, applied, equal_states, leader,
                     others, restart_all, says, version_of, word_of)
+from .writes import _depose_during_writes
 
 _COMPACTING = {"nodes": 3, "config": dict(BRISK, segment_bytes=8192)}
 _LOCK_MS = 60_000
@@ -101,13 +102,7 @@ async def writes_logged(c: Cluster) -> None:
 async def refusals_passed_on(c: Cluster) -> None:
     """The leader is deposed while a SET waits to commit. The second time, its
     entry is also replaced. Then more SETs arrive than can wait."""
-    async def write(_: Any, turn: int) -> List[Ask]:
-        return [Ask([("SET", "waiting", turn)], b"OK", "waiting")]
-
-    stalls = await stalled(c, write)
-    await leader(c)
-    for _ in range(2):
-        await stalls.run(SILENT, is_deposed=True)
+    stalls = await _depose_during_writes(c)
     for seat in stalls.seats:
         seat.holding = True
     writes = [asyncio.ensure_future(c.cmd(1, "SET", key, "queued"))

@@ -363,6 +363,7 @@ class Stalls:
             for entry in msg["entries"])
         self.c.check(
             not was_sent, node=1, rule=ANSWERS,
+            violates="one-store" if self.c.spec.graded else "",
             expected=f"{one.text()} returns LOST if node 1 stops waiting: a "
                      "follower that was sent the entry may still commit it",
             observed=f"node 1 returned {describe_reply(reply)}",
