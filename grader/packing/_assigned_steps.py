@@ -85,7 +85,9 @@ def mark_assignment(text: str, works: Sequence[Work]) -> str:
         text = (f"{text[:end]}## The end of this lab in your course\n\n"
                 "Your course assigns only the steps above. The remaining "
                 "steps give no points, but each still has its check. The "
-                "rules and questions further down still apply.\n\n"
+                "other sections still apply, except where they describe those "
+                "steps. A part's points come from those of its tests that "
+                "need only the steps above.\n\n"
                 + _PART_POINTS.sub(r"\1", text[end:]))
         text = text.replace("\nPlan **", "\nFor the whole lab, plan **", 1)
     return _with_questions(text, _questions(works))

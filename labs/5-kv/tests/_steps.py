@@ -12,7 +12,7 @@ from conclave.language.client import describe, describe_reply
 from . import pool
 from .drawn import Drawn, drawn
 from .expiry import _check_long_lives
-from .stalls import SILENT, STALLED, Ask, stalled
+from .stalls import STALLED, Ask
 from .state import _check_one_moment
 from .values import _check_large_transaction
 from .words import (ALONE, BRISK, HOUR_MS, applied, equal_states, leader,
