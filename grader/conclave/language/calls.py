@@ -14,18 +14,19 @@ from typing import Any, Callable, Dict, List, Optional, Sequence
 
 from ..common.resp import RespError, Word
 from ..observed.commands import short
-from ..observed.frames import OUTCOMES
+from ..observed.frames import OUTCOMES, TYPES
 
 _MAX_TEXT = 24  # characters of one argument
 _MAX_CHUNKS = 6
-# {n} is the n-th argument, and {n!q} quotes it. {n!o} is a list of outcomes.
+# {n} is the n-th argument, and {n!q} quotes it. {n!o} is a list of outcomes,
+# and {n!t} is a frame type.
 # "{options}" stands for all further arguments.
 _TEMPLATES = {
     "SAWTERM": "election_saw_term({0})",
     "PROPOSE": "await_propose({0!q}{limit})",
     "ANSWER": "await_propose({0!q}{limit})",
     "CONFIRM": "await_leadership({limit})",
-    "FRAME.HEADER": "frame_put_header(type {0}, method {1}, call id {2}, "
+    "FRAME.HEADER": "frame_put_header({0!t}, method {1}, call id {2}, "
                     "payload of {3} bytes)",
     "RPC.CALL": "await_call(peer {0}, {1} {2!q}{options})",
     "RPC.MANY": "{3} times await_call(peer {0}, {1} {2!q}{options})",
@@ -63,6 +64,7 @@ _TEMPLATES = {
     "WARMUP.RETRY": "await_retry(at most {0} attempts, base {1} ms, cap {2} "
                     "ms; the attempts return {3!o})",
     "STAMP.NEWER": "stamp_is_newer(({0}, {1}), ({2}, {3}))",
+    "SHARD PHASES": "the phases of its shards",
     "SHARD FREEZE": "Freeze shard {0} for map {1}",
     "SHARD INSTALL": "Install shard {0} for map {1}",
     "SHARD DELETE": "Delete shard {0} for map {1}",
@@ -85,11 +87,19 @@ _TOKENS = {"CANCELLED": "token already cancelled",
 _NO_RESULT = ("SAWTERM", "GROUP.REMOVE", "RPC.CANCEL", "SERVICE.PAD",
               "SERVICE.GATE", "SERVICE.FORWARD", "SERVICE.REFUSE")
 _PROPOSALS = ("PROPOSE", "ANSWER", "CONFIRM")
+# The names of each enum's values, in the order of their numbers.
+_KV_KINDS = ("KV_DONE", "KV_NOTHING", "KV_NUMBER", "KV_VALUE", "KV_VALUES",
+             "KV_WRONG_VERSION", "KV_NOT_A_NUMBER", "KV_TOO_LONG",
+             "KV_NO_SESSION", "KV_OLD_SEQUENCE", "KV_LEFT_OUT", "KV_TOO_MUCH",
+             "KV_ELSEWHERE", "KV_SHARD_FULL", "KV_LOCKED")
+_PHASES = "SHARD_ABSENT", "SHARD_SERVING", "SHARD_FROZEN"
 _VOTES = ((r"LOCKED (\d+) (\d+) (\d+) (\d+)",
            r"VOTE_LOCKED (by \1.\2 in shard \3, home \4)"),
           (r"OLD (\d+) (\d+)", r"VOTE_OLD (\1.\2 has ended)"),
+          *((rf"REFUSED {number} (\d+)", rf"VOTE_REFUSED ({name}, version \1)")
+            for number, name in enumerate(_KV_KINDS)),
           (r"REFUSED (\d+) (\d+)",
-           r"VOTE_REFUSED (enum kv_kind \1, version \2)"))
+           r"VOTE_REFUSED (the invalid kind \1, version \2)"))
 _FIELD = re.compile(r"\{(\w+)(?:!(\w))?\}")
 
 
@@ -113,6 +123,22 @@ def _outcomes(word: Word) -> str:
     listed = [names.get(one) or _short(one) for one in _text(word).split(",")]
     return (", ".join(listed[:4])
             + (f", ... ({len(listed)} in all)" if len(listed) > 4 else ""))
+
+
+def _frame_type(number: object) -> str:
+    names = {str(value): f"FRAME_{name}" for value, name in TYPES.items()}
+    return names.get(str(number), f"type {number}")
+
+
+def _phases(phases: Sequence[Any]) -> str:
+    """For example, "SHARD_SERVING: 0 1 2; SHARD_FROZEN: 3"."""
+    shards: Dict[str, List[str]] = {}
+    for shard, phase in enumerate(phases):
+        name = _PHASES[phase] if phase in range(len(_PHASES)) \
+            else f"the invalid phase {phase}"
+        shards.setdefault(name, []).append(str(shard))
+    return "; ".join(f"{name}: {' '.join(numbers)}"
+                     for name, numbers in shards.items())
 
 
 def _options(rest: Sequence[Word]) -> str:
@@ -147,6 +173,8 @@ def _filled(template: str, arguments: Sequence[Word]) -> str:
         if found[1] in _RESTS:
             return _RESTS[found[1]](arguments[count:])
         word = arguments[int(found[1])]
+        if found[2] == "t":
+            return _frame_type(_short(word))
         return _outcomes(word) if found[2] == "o" else \
             _short(word, '"' if found[2] == "q" else "")
 
@@ -198,6 +226,8 @@ def result_text(words: Sequence[Word], reply: Any) -> Optional[str]:
                     + _short(rest, '"' if rest else ""))
     elif head[0] in _NO_RESULT:
         return ""
+    elif head == ["SHARD", "PHASES"] and isinstance(reply, list):
+        return _phases(reply)
     elif reply == b"OK":
         return "OK"
     elif head[0] == "RPC.CALL" and reply == b"":

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, List, Optional, Sequence
 
 from conclave import Cluster, test
-from conclave.observed.frames import encode_frame
+from conclave.observed.frames import TYPES, encode_frame
 
 from .words import (CALM, FRAMES, MANY, around, expecting, linked, peer_test,
                     short)
@@ -23,12 +23,25 @@ BAD_HEADERS = {
 }
 
 
+def _named(results: Any) -> str:
+    """Shows the results of frame_next, with the names of the frames' types."""
+    if not isinstance(results, list):
+        return short(results)
+    texts = []
+    for result in results:
+        text = repr(result)
+        if isinstance(result, list) and result[0] in TYPES:
+            text = f"[FRAME_{TYPES[result[0]]}, {repr(result[1:])[1:]}"
+        texts.append(text)
+    return short(f"[{', '.join(texts)}]")
+
+
 async def check_read(c: Cluster, chunks: Sequence[bytes], wanted: List[Any],
                      what: str, hint: Optional[str] = None) -> None:
     """Passes chunks to frame_next, and compares the results."""
     found = await c.cmd(1, "FRAME.READ", *chunks)
-    c.check(found == wanted, observed=f"frame_next returned {short(found)}",
-            expected=f"for {what}, frame_next returns {short(wanted)}"
+    c.check(found == wanted, observed=f"frame_next returned {_named(found)}",
+            expected=f"for {what}, frame_next returns {_named(wanted)}"
             + (", with each frame as [type, method, call id, payload]"
                if any(isinstance(one, list) for one in wanted) else ""),
             hint=hint)
@@ -42,7 +55,7 @@ async def _check_header(c: Cluster, kind: int, method: int, call_id: int,
     shown = found.hex(" ") if isinstance(found, bytes) else short(found)
     c.check(found == wanted, observed="frame_put_header appended "
                                       f"{shown or 'nothing'}",
-            expected=f"for type {kind}, method {method}, call id "
+            expected=f"for FRAME_{TYPES[kind]}, method {method}, call id "
                      f"{call_id} and a payload of {len(payload)} bytes, "
                      f"frame_put_header appends {wanted.hex(' ')}")
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from conclave import Frame, Method
+from conclave.observed.frames import method_name
 
 from .words import (FAILED, GROUPS, LONG_MS, REFUSED, Order, Seat,
                     around, begin, check_answer, cluster_test, fields,
@@ -42,7 +43,7 @@ async def group_members(c):
     orders = [await begin(c, 1, "GROUP.ADD", 2) for _ in range(2)]
 
     async def is_well(_: int, request: Frame) -> None:
-        c.check(request.method == Method.HEALTH, observed=str(request.method),
+        c.check(request.method == Method.HEALTH, observed=method_name(request.method),
                 expected="node 2 receives a call to the health method")
         await c.sleep(50)  # by now the other order asks, too, or waits for this
         await two.answer(request, status=1)

@@ -11,7 +11,7 @@ from conclave import Failure, Frame, RespError, test
 from conclave.common.resp import encode_command
 from conclave.language.client import describe
 from conclave.language.peer import NoFrame
-from conclave.observed.frames import OUTCOMES
+from conclave.observed.frames import OUTCOMES, _health
 
 # Keepalive stays out of the way of tests that are not about it.
 CALM = {"keepalive_ms": 3600000}
@@ -64,8 +64,9 @@ def short(value: Any) -> str:
     """A value for people; a frame's fields with the outcome's name first."""
     if isinstance(value, dict):
         outcome = OUTCOMES.get(value.get("outcome", 0), "an unknown outcome")
-        text = ", ".join([outcome] + [f"{name} {short(one)}" for name, one
-                                      in value.items() if name != "outcome"])
+        text = ", ".join([outcome] + [
+            _health(one) if name == "status" else f"{name} {short(one)}"
+            for name, one in value.items() if name != "outcome"])
     elif isinstance(value, bytes):
         if len(value) > 100:
             return f"{repr(value[:16])[1:]}... ({len(value)} bytes)"

@@ -24,8 +24,8 @@ ALONE = {"heartbeat_ms": 20, "election_min_ms": 40, "election_max_ms": 80,
          "rpc_timeout_ms": 15, "snapshot_log_bytes": 0, "finish_ms": 0}
 
 SERVED = "labs/10-sharding/shard.h, await_shard_kv"
-STEPS = "labs/10-sharding/README.md, Part B: Freeze, Install and Delete"
-CONTENTS = "labs/10-sharding/README.md, Part B: the contents of a shard"
+STEPS = "labs/10-sharding/README.md, Part B (Freeze, Install and Delete)"
+CONTENTS = "labs/10-sharding/README.md, Part B (the contents of a shard)"
 MOVES = "labs/10-sharding/controller.h, await_shards_move"
 
 

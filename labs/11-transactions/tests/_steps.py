@@ -8,7 +8,7 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 from conclave import Cluster, test
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave_lab_10_sharding.cluster import CALM
-from conclave_lab_10_sharding.words import HOUR_MS, ask, key_in, says, word_of
+from conclave_lab_10_sharding.words import HOUR_MS, ask, key_in, says
 
 from .messages import _FORMAT, PREPARE
 from .words import (FIVE, GIVEN, HELD, WRITER, abort, asked, commit, end, gets,
@@ -182,10 +182,8 @@ async def refusal_alone(c: Cluster) -> None:
                           ["SET", last, "new"])
     c.check(str(reply).startswith(f"REFUSED {_NOT_A_NUMBER} "),
             expected="the vote is VOTE_REFUSED, followed by INCR's reply, "
-            f"whose kind is KV_NOT_A_NUMBER ({_NOT_A_NUMBER})",
-            observed="the vote is followed by a reply of kind "
-            + str(reply).split()[1] if word_of(reply) == "REFUSED"
-            else f"the Prepare returned {vote_text(reply)}")
+            "whose kind is KV_NOT_A_NUMBER",
+            observed=f"the Prepare returned {vote_text(reply)}")
     await gets(c, asked(c, 1, "MGET", first, last), "a read of the other keys",
                [None, None], c.spec.rule)
 

@@ -103,7 +103,7 @@ def swarm():
 
 @test("Transaction commands return the same replies as in Redis", part="D", points=2,
       groups=FIVE, config={**ALONE, "lock_ms": 500}, needs="all_or_nothing",
-      rule="Redis, Transactions; labs/11-transactions/README.md, Part D")
+      rule="labs/11-transactions/README.md, Part D (Redis's transactions)")
 async def redis_words(c):
     """The test sends MULTI, EXEC, DISCARD, WATCH, MSET, MGET, DEL and EXISTS
     for keys in three groups. It sends these commands to a node that serves

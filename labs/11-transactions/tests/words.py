@@ -12,9 +12,9 @@ from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
 
 from .messages import NAMES, PREPARE, PROPOSE, Step, step_of
 
-SHARD = "labs/11-transactions/README.md, Part A: the participant"
+SHARD = "labs/11-transactions/README.md, Part A (the participant)"
 WHOLE = "labs/11-transactions/transactions.h, await_transaction"
-ENDS = "labs/11-transactions/README.md, Part C: coordinator failures and progress"
+ENDS = "labs/11-transactions/README.md, Part C (coordinator failures and progress)"
 
 # Locks stay until the test ends their transaction.
 HELD = {**ALONE, "lock_ms": HOUR_MS}

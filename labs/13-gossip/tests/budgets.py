@@ -12,7 +12,7 @@ from ._workload import (BYTES, DELAY, FAULTY_BUDGETS, MESSAGES, SHARE,
 
 _PART = {"part": "D", "ids": range(16), "worlds": ("sim",),
          "needs": ("set_spreads", "counts_once"),
-         "rule": "the budgets in labs/13-gossip/README.md, Part D"}
+         "rule": "labs/13-gossip/README.md, Part D (the budgets)"}
 _OLD_ELEMENTS_PER_NODE = 50
 _IDLE_EXTRA_BYTES = 2000  # per node and second: about one set per minute
 

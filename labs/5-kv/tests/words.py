@@ -26,7 +26,7 @@ SOON_S = 5.0     # for what an empty stage never does
 HOUR_MS = 3_600_000
 
 COMMANDS = "labs/5-kv/README.md, Tasks 1 to 4"
-VERSIONS = "labs/5-kv/README.md, Part A: versions"
+VERSIONS = "labs/5-kv/README.md, Part A (versions)"
 EXPIRY = "labs/5-kv/README.md, Tasks 4 and 7"
 STATE = "labs/5-kv/kv.h: the same entries produce the same state on every node"
 WRITES = "labs/5-kv/kv.h, await_kv: a write goes through the log"

@@ -296,8 +296,9 @@ async def accuses(c: Any, monitor: Any, others: List[Place]) -> None:
         await c.sleep(2000 * monitor.idle)
         monitor.idle = False
         await c.until(lambda: not gone & set(monitor.view.members),
-                      rule="labs/8-failover/README.md, failover/13: removing failed "
-                      "members", what="node 2, a member, asks the monitor to remove "
+                      rule="labs/8-failover/README.md, failover/13: a member asks the monitor "
+                      "to remove a suspected member, until a view excludes it",
+                      what="node 2, a member, asks the monitor to remove "
                       + " and ".join(map(str, sorted(gone))),
                       hint="Every member must keep asking to remove a "
                            "suspected or restarted member until a view "

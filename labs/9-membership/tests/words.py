@@ -22,7 +22,8 @@ TERM = 100     # of leaders that the test plays: higher than the node's own
 
 IN_FORCE = ("a server uses the latest configuration in its log, whether or not "
             "it is committed (Ongaro's thesis, section 4.1)")
-MAY_LEAD = "labs/9-membership/README.md, Task 2: which nodes may start an election"
+MAY_LEAD = ("labs/9-membership/README.md, Task 2: a node starts an election only if it is "
+            "a voter, or does not yet know that its removal is committed")
 ANYBODY = ("servers grant votes to candidates that are not in their "
            "configuration (Ongaro's thesis, section 4.1)")
 KEPT = ("labs/9-membership/membership.h, membership_machine: a snapshot holds the last "
