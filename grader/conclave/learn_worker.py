@@ -26,12 +26,12 @@ from .learn import prepare
 from .learn.check import PREPARE, Outcome
 from .processes import reaper
 from .puzzles import catalog
-from .reports import explanation, summary
+from .reports import explanation, lead_up, summary
 from .reports.report import Report
 
 # The fields of a report that the screen shows first, and those that it omits.
-_FIRST = ("rule", "expected", "actual", "measured", "cause", "waiting",
-          "exited", "noticed", "location", "note")
+_FIRST = ("rule", "expected", "actual", "fault", "measured", "cause",
+          "waiting", "exited", "noticed", "location", "note")
 _OMITTED = "test of", "debug"
 _MAX_UNEXPLAINED = 3
 _ALL_ROWS = 1 << 30  # The screen scrolls.
@@ -71,6 +71,7 @@ class JsonReport(Report):
             return Outcome(problem=self.problem(grade))
         fields = explanation.fields(last.test, last.lab, self.workspace,
                                     self._columns)
+        lead_up.add_to(fields, last.test, self._columns)
         logs = explanation.folded(explanation.evidence(last.test),
                                   self._columns)
         first = {one: fields.pop(one) for one in _FIRST if one in fields}
@@ -78,7 +79,8 @@ class JsonReport(Report):
         if not last.test.was_run:  # The hint says how to make the test run.
             first, hint = {**first, **hint}, {}
         rest: explanation.Fields = {
-            "history": [], "steps": [], "messages": [], "your log": [],
+            "requests": [], "history": [], "steps": [], "messages": [],
+            "your log": [],
             **fields, **logs}
         return Outcome(
             test=last.test.name if last.test.was_run else "",

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Callable
+from typing import Callable, Iterable, Optional
 
 from ..course.results import TestResult
 from ..language.scene import Scene
+from ..language.story import Step
 from ..observed.disk_events import Change, Crash, DiskHistory, Error
 from ..observed.record import APPLY, Moment
 from ..processes import backtrace
 from ..reports import disk_text
+from . import last_fault
 
 DISK_LINES = 8  # the last operations of a node, among its log lines
 _ABOUT_DURABILITY = re.compile(r"\b(disks?|sync\w*|durabl\w+|power)\b")
@@ -20,10 +22,12 @@ _ABOUT_CRASHES = re.compile(r"persist|surviv|restart|crash|recover")
 
 def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
               binary_of: Callable[[int], pathlib.Path],
-              has_raft: bool = True) -> None:
+              has_raft: bool = True, steps: Iterable[Step] = (),
+              until_us: Optional[int] = None) -> None:
     """Shows injected failures, and crashes if they can explain the failure.
 
-    `demand` is the text of what the test expected.
+    `demand` is the text of what the test expected, and `steps` are its faults.
+    `until_us` is when the failure happened, if it was noticed only later.
     """
     history = DiskHistory(scene.record.disk_lines[:moment.disk_lines])
     is_demanded = bool(_ABOUT_DURABILITY.search(demand))
@@ -53,6 +57,9 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
         history, scene.ends, scene.culprit, unsynced, stack_text,
         lambda crash: can_explain(crash) and (
             disk_text.is_harmful(crash) or not is_about_sync))
+    result.evidence.last_fault = last_fault.describe(
+        history, scene.kills, steps, can_explain, scene.culprit,
+        moment.time_us if until_us is None else until_us)
     result.evidence.lost_nothing = bool(result.disk) and not unsynced and \
         not any(map(disk_text.is_harmful,
                     disk_text.faults_in(history, can_explain)))

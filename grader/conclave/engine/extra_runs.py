@@ -14,7 +14,7 @@ from ..course import causes, tasks
 from ..course.results import LabResult, TestResult
 from ..course.spec import EXPLORATION, SIM, Test
 from ..reports import hints
-from ..reports.telling import assignment, did_fail
+from ..reports.telling import assignment, did_fail, place_in
 from ..worlds import sim_process
 from . import workers
 from .trial import Trial
@@ -84,7 +84,8 @@ def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]
     found = []
     for step in steps[:steps.index(own) + 1] if own else ():
         if not step.optional:
-            found += tasks.tests_of(directory, step, checks)
+            found += sorted(tasks.tests_of(directory, step, checks),
+                            key=lambda check: place_in(step, check.name))
     return found
 
 

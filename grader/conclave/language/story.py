@@ -147,6 +147,11 @@ class Story:
         """The lines that every shortened story should keep."""
         return last_faults(self._numbered(until_ms))
 
+    def timed_faults(self) -> List[Step]:
+        """Every step that is a fault, with its line as its text."""
+        return [step._replace(text=f"{step.number}. {plain(step.text)}")
+                for step in self._steps if step.fault]
+
     def lines(self, until_ms: float = math.inf) -> List[str]:
         """The steps up to a time, and the conclusion. Of many similar steps, and
         of a long story, only the first and last ones and the faults are shown."""

@@ -177,6 +177,28 @@ def _line(same: Sequence[Exchange]) -> str:
               f"{', '.join(map(str, last.numbers))}]")
 
 
+def last_requests(frames: Sequence[Frame], scripted: Collection[int],
+                  background: Collection[int], since_us: int) -> List[str]:
+    """Describes the last different requests to one scripted peer, which no
+    step describes. There are none unless that peer got the last new request of
+    all, and got it after `since_us`."""
+    groups: Dict[Tuple[int, int, str], List[Exchange]] = {}
+    last = None
+    for exchange in _exchanges(frames[-_MAX_FRAMES:], scripted):
+        request = exchange.first
+        if request.type == "REQUEST" and (
+                request.frm in scripted
+                or not _is_background(request, background)):
+            key = request.to, request.method, fields_text(request)
+            if key not in groups or request.frm in scripted:
+                last = request
+            groups[key] = [*groups.pop(key, []), exchange]
+    if last is None or last.to not in scripted or last.time_us < since_us:
+        return []
+    return [_line(same) for (to, _, _), same in groups.items()
+            if to == last.to][-MAX_LAST:]
+
+
 def lines(frames: Sequence[Frame], cited: Collection[int],
           scripted: Collection[int], steps_us: Sequence[int],
           shown: Collection[int] = (), count: int = MAX_LAST,

@@ -162,7 +162,7 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
     overdue = _overdue([event for event, _ in chosen], history)
     site = stack_text(overdue) if overdue else ""
     for event, count in chosen:
-        lines.append(f"{_time_of(event) / 1e6:.3f} s  {_sentence(event, ends)}"
+        lines.append(fault_line(event, ends)
                      + (f" (last of {count})" if count > 1 else ""))
         lines += [f"  {_MADE[loss.change.kind]} at {site}"
                   for loss in _losses(event)
@@ -180,7 +180,7 @@ def faults_in(history: DiskHistory, is_shown: Callable[[Crash], bool]
             and (not isinstance(event, Crash) or is_shown(event))]
 
 
-def _time_of(event: Event) -> int:
+def time_of(event: Event) -> int:
     """When an event took effect."""
     if isinstance(event, Sync) and event.ended_us is not None:
         return event.ended_us
@@ -195,7 +195,7 @@ def _chosen_faults(all_faults: Sequence[Event], culprit: Optional[int]
     for event in all_faults:
         similar.setdefault((event.node, describe(event)), []).append(event)
     faults = sorted(((events[-1], len(events)) for events in similar.values()),
-                    key=lambda one: -_time_of(one[0]))
+                    key=lambda one: -time_of(one[0]))
     latest_first = [one for one in faults if is_harmful(one[0])]
     if not latest_first:  # it helps to know that a crash lost nothing
         return [one for one in faults if culprit in (None, one[0].node)][:1]
@@ -210,7 +210,7 @@ def _chosen_faults(all_faults: Sequence[Event], culprit: Optional[int]
                           if is_wanted(fault[0])][:1]]
     distinct = {id(one[0]): one for one in chosen + latest_first}
     return sorted(list(distinct.values())[:MAX_FAULTS],
-                  key=lambda one: _time_of(one[0]))
+                  key=lambda one: time_of(one[0]))
 
 
 def is_harmful(fault: Event) -> bool:
@@ -218,13 +218,14 @@ def is_harmful(fault: Event) -> bool:
         loss.change.kind != "remove" for loss in fault.losses)
 
 
-def _sentence(event: Event, ends: Sequence[End]) -> str:
+def fault_line(event: Event, ends: Sequence[End]) -> str:
+    start = f"{time_of(event) / 1e6:.3f} s  node {event.node}"
     if not isinstance(event, Crash):
-        return f"node {event.node}: {describe(event)}"
+        return f"{start}: {describe(event)}"
     how = next((how for time_us, node, how in ends if node == event.node
                 and abs(time_us - event.time_us) <= _SAME_TIME_US), "ends")
     how = textwrap.shorten(how, _MAX_ENDING, placeholder=' ...")')
-    return f"node {event.node} {how}; this {_effect(event)}"
+    return f"{start} {how}; this {_effect(event)}"
 
 
 def _overdue(faults: Sequence[Event], history: DiskHistory
@@ -250,7 +251,7 @@ def _was_relied_on(change: Change, fault: Event, history: DiskHistory) -> bool:
              and change.time_us <= event.time_us <= fault.time_us
              and event.name == change.name]
     if change.kind == "create":
-        return any(isinstance(event, Sync) and _time_of(event) < fault.time_us
+        return any(isinstance(event, Sync) and time_of(event) < fault.time_us
                    and event.ended_us is not None for event in later)
     return fault.time_us - later[-1].time_us >= _OLD_US or any(
         isinstance(event, Change) and event.kind == "rename"

@@ -17,7 +17,7 @@ POSSIBLY = "One possibility: "
 NOTHING_LOST = ("No crash undid a write, so any missing data was never "
                 "written or not read back.")
 BUFFERED = "A change may stay in memory until await_store_sync returns."
-_AFTER_FAILURE = ("The test made a write or a sync fail (see `disk`). Check "
+_AFTER_FAILURE = ("The test made a write or a sync fail. Check "
                   "what happens to the changes of that operation, and what "
                   "await_store_sync returns to each waiting caller.")
 # The rules whose own hints assume that a crash undid a write.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Callable, Dict, List
+from typing import TYPE_CHECKING, Callable, Dict, List, Tuple
 
 from ..common.failure import Failure
 from ..common.patience import PROGRESS_LIMIT_S, within
@@ -66,6 +66,7 @@ class SimNode(Node):
         self._world = world
         self._how = "has ended"       # its latest end that nobody asked for
         self._end = sim_end.NodeEnd.KILLED  # the kind of that end
+        self.kills: List[Tuple[int, int, str]] = []  # see Scene.kills
 
     def launch(self, wall_offset_ms: int, rate: float) -> None:
         """Starts it."""
@@ -138,6 +139,8 @@ class SimNode(Node):
 
     def heard_end(self, end: str, how: str) -> None:
         """It has ended: trouble, unless that was asked for."""
+        if end == "killed":
+            self.kills.append(self._world.ends[-1])
         life = self.process
         if life is None:
             return

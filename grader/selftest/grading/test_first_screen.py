@@ -45,6 +45,21 @@ class Calls(unittest.TestCase):
                 (("SET", "a", 1), ""), (("SAWTERM",), ""), ((), "")):
             self.assertEqual(calls.call_text(words), text)
 
+    def test_enums_have_the_names_in_their_headers(self):
+        for header, enum, shown in (
+                ("5-kv/kv.h", "kv_kind", lambda value: calls.result_text(
+                    ["TXN", "PREPARE"], RespError(f"REFUSED {value} 0"))),
+                ("10-sharding/shard.h", "shard_phase", lambda value:
+                 calls.result_text(["SHARD", "PHASES"], [value])),
+                ("1-rpc/frame.h", "frame_type", lambda value:
+                 calls.call_text(["FRAME.HEADER", value, 0, 0, 0]))):
+            text = (ROOT / "labs" / header).read_text()
+            body = text.split(f"enum {enum} {{")[1]
+            values = re.findall(r"(\w+) = (\d+),", body.partition("};")[0])
+            self.assertTrue(values)
+            for name, value in values:
+                self.assertRegex(shown(int(value)), rf"\b{name}\b")
+
     def test_each_command_and_function_exists(self):
         def text_of(pattern):
             return "".join(path.read_text() for path in ROOT.glob(pattern))
@@ -195,8 +210,9 @@ class Blame(unittest.TestCase):
         self.assertEqual(page[int(line) - 1], f"### {heading}")
 
     def test_a_rule_names_a_step_as_the_assignment_does(self):
-        rule = self.fields(result(rule="labs/2-election/README.md, Task 4a"))
-        self.assertTrue(rule["rule"].endswith(", step election/4a"))
+        rule = self.fields(
+            result(rule="labs/2-election/README.md, Task 4a: wait"))
+        self.assertTrue(rule["rule"].endswith(", step election/4a: wait"))
 
     def test_without_evidence_no_function_is_the_place_to_start(self):
         self.assertNotIn("election.c", str(self.fields(result())))

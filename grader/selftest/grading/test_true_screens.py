@@ -7,6 +7,7 @@ whole trace of a replay, which is never shortened.
 import os
 import random
 import re
+import shutil
 import subprocess
 import unittest
 
@@ -74,6 +75,21 @@ class Screens(unittest.TestCase):
                 if bug.name in TRANSCRIPTS:
                     assert_transcript(self, bug.name,
                                       screen.partition("  test of  ")[0])
+
+    def test_a_stall_or_an_exit_is_not_reported_as_a_loss(self):
+        shutil.rmtree(WORK, ignore_errors=True)
+        for lab in ROOT.glob("solution/[1-4]-*"):
+            shutil.copytree(lab, WORK / lab.name)
+        path = WORK / "4-persistence" / "snapshot.c"
+        text, start = path.read_text(), "snapshot_file_start(id);"
+        for wrong, heading in (
+                (f"id.size_bytes = 0; {start}", "A node could not restart"),
+                ("snapshot_file_start((struct snapshot_id){id.index, "
+                 "id.term, 0});", "Progress stalled")):
+            path.write_text(text.replace(start, wrong))
+            screen = last_screen(grade("persistence/swarm"))
+            self.assertIn(f": {heading}", screen)
+            self.assertNotIn("disks of a majority", screen)
 
     def check_text(self, screen):
         self.assertLessEqual(len(screen.splitlines()), 38, screen)

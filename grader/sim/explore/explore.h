@@ -28,8 +28,9 @@
  *
  * event is the number of the first wrong event. Where there are several authors
  * (sim --with), authors=0,1,0 behind the number of nodes says whose each node
- * is. With the rule node-ends, end=WORD follows the hash (world_end_name). At
- * the end comes
+ * is. With the rule node-ends, end=WORD follows the hash (world_end_name).
+ * If the check of power-cut saw no lost entry, symptom=WORD is there: "stall"
+ * if it timed out, and "exit" if a node did not restart. At the end comes
  *
  *     explored seeds=1000 failed=1 virtual_s=10100 upcalls=... cpu_s=...
  *

@@ -144,6 +144,8 @@ void plan_print_failure(const struct plan *plan, uint64_t seed,
             (unsigned long long)result->counts.hash);
     if (strcmp(result->rule, "node-ends") == 0)
         fprintf(out, " end=%s", world_end_name(result->end));
+    if (result->symptom[0] != '\0')
+        fprintf(out, " symptom=%s", result->symptom);
     put_sentence(result->expected, out);
     put_sentence(result->observed, out);
     fputc('\n', out);

@@ -93,6 +93,9 @@ void trial_cut_power(struct run *run)
                                .seed = run->trial->seed + run->result->cuts},
             &wrong))
         return;
+    if (!run->result->has_failed && wrong.symptom != NULL)
+        snprintf(run->result->symptom, sizeof(run->result->symptom), "%s",
+                 wrong.symptom);
     run_fail(run, wrong.rule, wrong.node, wrong.expected, "%s", wrong.observed);
 }
 
