@@ -90,6 +90,11 @@ void snapshot_file_start(struct snapshot_id found);
 /*
  * What a read of SNAPSHOT_FILE that is issued now would come from. It may
  * change at every await_: whoever reads piece by piece asks again.
+ *
+ * There is one exception. While a rename in await_snapshot_file_publish is under
+ * way, this is already the new snapshot. If that rename fails, a read that was
+ * issued meanwhile comes from the former file, and this is the former snapshot
+ * again by the time the read returns.
  */
 struct snapshot_id snapshot_file_current(void);
 

@@ -324,7 +324,7 @@ async def last_segment_stays(c: Cluster) -> None:
     removals."""
     two, _ = await sit(c, 2, 3)
     book: List[bytes] = []
-    for count, sync in itertools.product(range(2, 6), range(4, 10)):
+    for count, sync in itertools.product(range(2, 6), range(1, 10)):
         await c.disk.set(1, sync_us=4000, names=255)
         book += commands(f"{count}.{sync}.", count + 1, 3000)
         await _apply(c, two, book[:-1], len(book) - count - 1)

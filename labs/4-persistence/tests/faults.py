@@ -4,7 +4,6 @@ and a vote whose file goes."""
 from __future__ import annotations
 
 import asyncio
-import itertools
 from typing import Any, Dict, List, Optional
 
 from conclave import RESTORE, SNAPSHOT, Failure, Method, test
@@ -463,14 +462,21 @@ async def propose_at_sync(c: Any, data: bytes, number: int,
 
 async def _crash_during_removals(c: Any) -> None:
     """A command starts a new file while the old ones are being removed. The
-    crash keeps every removal."""
-    for count, sync in itertools.product((1, 2, 3), range(5, 9)):
-        await c.disk.set(1, torn=0, sync_us=4000, names=255)
-        *book, last = commands(f"{count}.{sync}.", count + 1, 3000)
-        await write(c, book)
-        await take_snapshot(c)
-        await c.crash_at(1, "sync", sync)
-        await crash_among(c, propose_soon(c, last, 0))
+    node crashes at each sync in turn, and every removal is kept. Syncs take no
+    time, so the number of old files alone decides which steps overlap."""
+    for count in range(2, 6):
+        for sync in range(1, 11):
+            *book, last = commands(f"{count}.{sync}.", count + 1, 3000)
+            await write(c, book)
+            await c.disk.set(1, torn=0, sync_us=0, op_us=4000, names=255)
+            await take_snapshot(c)
+            await c.crash_at(1, "sync", sync)
+            await propose_soon(c, last, 0.002)
+            has_crashed = not c.alive(1)
+            await c.disk.set(1, op_us=0)
+            await crash_among(c)
+            if not has_crashed:
+                break
 
 
 # In the simulated world only: it counts writes and syncs.
@@ -484,7 +490,7 @@ async def crash_at_the_cut(c):
     snapshot. In the other rounds, a command that needs no new file arrives one
     sync earlier. The node crashes three syncs later, and its disk keeps a
     random part of the unsynced data. In the last rounds, the command arrives
-    just after the snapshot."""
+    just after the snapshot, and the node crashes at each sync in turn."""
     await leads(c)
     await write(c, [b"first"])
     await c.sleep(40)

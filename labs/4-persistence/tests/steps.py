@@ -119,9 +119,10 @@ async def failed_take(lead: Leader, fault: Fault, then: str) -> None:
 
 async def failed_install(lead: Leader, fault: Fault, then: str) -> None:
     """A new leader's transfer meets a fault. A longer one has broken off
-    before."""
+    before, unless removing its file would make room on a full disk."""
     await lead.go_on()
-    await lead.chunk(lead.transfer(lead.top + 1, filled_state(1, 4200), 2))
+    if "room" not in fault:
+        await lead.chunk(lead.transfer(lead.top + 1, filled_state(1, 4200), 2))
     lead.term += 1
     it = lead.transfer(lead.top + 1, next_state(lead), 3)
     await with_fault(lead, fault, until_it_stalls(lead, it))
@@ -130,6 +131,17 @@ async def failed_install(lead: Leader, fault: Fault, then: str) -> None:
         return
     await lead.finish(it)
     await lead.go_on()
+    await lead.restart()
+
+
+async def _filled_in_transfer(lead: Leader, at_sync: int) -> None:
+    """The disk is full after a transfer's first chunk."""
+    await lead.go_on()
+    it = lead.transfer(lead.top + 1, next_state(lead), 3)
+    await lead.chunk(it)
+    await with_fault(lead, {"room": 0, "full_at_sync": at_sync},
+                     until_it_stalls(lead, it))
+    await lead.finish(it)
     await lead.restart()
 
 
@@ -234,6 +246,7 @@ async def any_step_fails(c):
     cases += [(case, {"room": 0, "full_at_sync": at_sync}, then)
               for case in (failed_take, failed_install)
               for at_sync in (0, 1) for then in ("restart", "go on")]
+    cases += [(_filled_in_transfer, at_sync) for at_sync in (0, 1)]
     cases += [(failed_start, {"fail_at": n}, dies_at)
               for n in (1, 2) for dies_at in range(1, 5)]
     cases += [(two_halves, n) for n in (2, 3)]

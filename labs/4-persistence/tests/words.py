@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import random
 import struct
 from typing import (Any, Awaitable, Callable, Dict, Iterable, List, Sequence,
@@ -213,11 +214,15 @@ async def has_promised(c: Any, node: int) -> None:
 async def _has(c: Any, node: int, wanted: Callable[[], Sequence[bytes]],
                why: str) -> None:
     seen: List[Tuple[int, int]] = [(0, 0)]
+    digest = functools.lru_cache(maxsize=1)(digest_of)  # It is slow.
+    slow_from_ms = c.now_ms() + 2000
 
     async def is_so() -> bool:
+        if c.now_ms() > slow_from_ms:  # Each poll costs CPU time.
+            await c.sleep(200)
         seen[0] = await ledger(c, node)
         book = wanted()
-        return seen[0] == (len(book), digest_of(book))
+        return seen[0] == (len(book), digest(tuple(book)))
 
     try:
         await c.until(is_so, what=f"the state machine of node {node} holds "

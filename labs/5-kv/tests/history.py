@@ -48,7 +48,9 @@ async def unreliable_links(c):
     delayed."""
     await c.link("*", "*", loss=0.1, dup=0.1, jitter_ms=8, reorder="0.15,30",
                  chunk=400)
-    await finish(c, Clients(c, 4), 100)
+    clients = Clients(c, 4)
+    await c.sleep(2000)
+    await finish(c, clients, 100)
 
 
 @test("Histories stay linearizable under changing partitions",

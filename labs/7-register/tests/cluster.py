@@ -143,7 +143,9 @@ async def many_clients(c):
 async def unreliable_links(c):
     """Links drop a tenth of the messages, duplicate a tenth, and delay some."""
     await c.link("*", "*", loss=0.1, dup=0.1, jitter_ms=8, reorder="0.15,30")
-    await finish(c, clients_of(c, 4), 100)
+    clients = clients_of(c, 4)
+    await c.sleep(2000)
+    await finish(c, clients, 100)
 
 
 @test("Histories stay linearizable across power failures", part="C", points=1, nodes=3,
