@@ -1,6 +1,6 @@
 """Checks one lab: its files, and then what grader/grade says about its
 solution, its skeleton, its partial solutions, its seeded bugs and its correct
-variants."""
+variants, and whether the faults of its tests take effect."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import tempfile
 import textwrap
 from typing import Any, Dict, List, Sequence, Tuple
 
-from conclave.bugs import planted
+from conclave.bugs import armed_faults, planted
 from conclave.command import names
 from conclave.common.failure import PASSED, GraderError
 from conclave.course import discover, tasks
@@ -36,7 +36,7 @@ def check(root: pathlib.Path, name: str, options: Sequence[str]) -> bool:
     with tempfile.TemporaryDirectory(prefix="cv-lab-") as directory:
         lab = _Lab(root, folder, options, pathlib.Path(directory))
         for step in (lab.files, lab.solution, lab.skeleton, lab.steps,
-                     lab.bugs, lab.variants):
+                     lab.bugs, lab.variants, lab.faults):
             print(f"{step.__name__:<10}", end="", flush=True)
             try:
                 summary, problems = step()
@@ -222,6 +222,11 @@ class _Lab:
 
     def variants(self) -> _Outcome:
         return self._planted(planted.Design, "right", "passed")
+
+    def faults(self) -> _Outcome:
+        whole = armed_faults.whole(self._root, self._course)
+        return armed_faults.check(self._root, self._courses, [whole],
+                                  seed=1, jobs=1)
 
     def _planted(self, kind: type, directory: str, verb: str) -> _Outcome:
         chosen = [one.name for one in self._patches if isinstance(one, kind)]

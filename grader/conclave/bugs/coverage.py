@@ -5,7 +5,11 @@ with the seeds of a default grade. A statement that none of them runs is a
 place where a student's bug costs nothing. Reach it, delete it, or explain in
 solution/unreached.md why no assignment requires it.
 
-The exit status is 0 only if the file explains exactly these statements.
+The command also lists each fault that a scripted test arms, but that never
+takes effect. Repair the test, or explain the fault in the same file.
+
+The exit status is 0 only if the file explains exactly these statements and
+faults.
 """
 
 from __future__ import annotations
@@ -13,7 +17,6 @@ from __future__ import annotations
 import argparse
 import dataclasses
 import pathlib
-import re
 import sys
 from typing import Dict, Iterator, List, NamedTuple, Sequence, Set
 
@@ -29,14 +32,13 @@ from ..engine.explore import CRASHES
 from ..engine.grading import Grading
 from ..engine.trial import Trial
 from ..reports.report import Report
-from . import hunt, statements
+from . import armed_faults, hunt, statements
 from .patch import NewText
 from .planted import Catch, Design, Planted
+from .reasons import REASONS, Reason, read_reasons
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-REASONS = "solution/unreached.md"
 _FIRST_SEEDS = 4  # of each test, before any test runs its other seeds
-_REASON = re.compile(r"- `(\S+) (\w+): ([^`]+)`: \S")
 
 
 class Place(NamedTuple):
@@ -45,18 +47,10 @@ class Place(NamedTuple):
     file: str  # "2-election/election.c"
     statement: statements.Statement
 
-
-class Reason(NamedTuple):
-    """An entry of REASONS. It explains one statement."""
-
-    file: str
-    function: str
-    text: str  # how the statement begins
-
-    def fits(self, place: Place) -> bool:
-        one = place.statement
-        return (place.file, one.function) == (self.file, self.function) \
-            and one.text.startswith(self.text)
+    def is_explained_by(self, reason: Reason) -> bool:
+        return self.file == reason.file \
+            and self.statement.function == reason.function \
+            and self.statement.text.startswith(reason.text)
 
 
 class Finding(NamedTuple):
@@ -67,25 +61,11 @@ class Finding(NamedTuple):
     unused: List[Reason]
 
 
-def read_reasons(root: pathlib.Path) -> List[Reason]:
-    """Raises GraderError if an entry is malformed."""
-    reasons = []
-    text = (root / REASONS).read_text(encoding="utf-8")
-    for number, line in enumerate(text.splitlines(), 1):
-        found = _REASON.match(line)
-        if found:
-            reasons.append(Reason(*found.groups()))
-        elif line.startswith("- "):
-            raise GraderError(f"{REASONS}:{number}: write an entry as "
-                              "- `LAB/FILE FUNCTION: STATEMENT`: REASON")
-    return reasons
-
-
 def compare(unreached: Sequence[Place], reasons: Sequence[Reason]) -> Finding:
     """Pairs each statement with the most specific reason that is left."""
     finding = Finding([], [], sorted(reasons, key=lambda one: -len(one.text)))
     for place in unreached:
-        reason = next((one for one in finding.unused if one.fits(place)), None)
+        reason = next(filter(place.is_explained_by, finding.unused), None)
         if reason is None:
             finding.unexplained.append(place)
         else:
@@ -174,8 +154,7 @@ def describe(findings: Sequence[Finding], total: int, quick: bool
             (f"Not run. Reach these, delete them, or add them to {REASONS}:",
              [_place_line(one) for one in unexplained]),
             (f"Remove these from {REASONS}; they are run, or no longer exist:",
-             [f"  {reason.file} {reason.function}: {reason.text}"
-              for one in findings for reason in one.unused])):
+             [f"  {reason}" for one in findings for reason in one.unused])):
         lines += ["", heading, *rows] if rows else []
     count = len(explained) + len(unexplained)
     return [*lines, "",
@@ -211,6 +190,8 @@ def run(root: pathlib.Path, options: argparse.Namespace, report: Report
         if one.tests[0].kind != HUNTING}
     if not chosen:
         raise UsageError("students write no C code in this lab")
+    every_test = [armed_faults.whole(root, one) if one in courses else one
+                  for one in chosen.values()]
     courses = [chosen.get(one.lab.name, one) for one in courses]
     coverage = Coverage(root, courses, options, report)
     labs = coverage.labs = {name: ProbedLab(root, course)
@@ -224,7 +205,13 @@ def run(root: pathlib.Path, options: argparse.Namespace, report: Report
     total = sum(len(lab.places) for lab in labs.values())
     for line in describe(findings, total, options.quick):
         report.line(line)
-    return int(any(one.unexplained or one.unused for one in findings))
+    summary, problems = armed_faults.check(
+        root, courses, every_test, options.seed, options.jobs)
+    for line in ["", *problems, ""] if problems else []:
+        report.line(line)
+    report.line(f"{summary}.")
+    return int(bool(problems)
+               or any(one.unexplained or one.unused for one in findings))
 
 
 def main() -> int:

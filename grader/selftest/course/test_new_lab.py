@@ -90,13 +90,14 @@ class NewLab(unittest.TestCase):
 
     def test_the_template_passes_its_check_and_faulty_labs_do_not(self):
         check = "make", "-s", "check-lab", "LAB=bids"
-        self.assertEqual(self.run_it(*check).splitlines()[:6], [
+        self.assertEqual(self.run_it(*check).splitlines()[:7], [
             "files     are consistent",
             "solution  gets all 10 public and 2 hidden points",
             "skeleton  gets no points",
             "steps     pass without the later ones",
             "bugs      1 of 1 caught",
-            "variants  1 of 1 passed"])
+            "variants  1 of 1 passed",
+            "faults    0 of 0 armed faults take effect"])
         path = self.kit / "labs/50-bids/tests.py"
         for old, new, wanted in (
                 ("c.kill", "c.kil", r"solution  FAILED.*tests\.py:36"),

@@ -91,5 +91,6 @@ class Reasons(unittest.TestCase):
     def test_each_reason_names_a_statement_of_the_solution(self):
         places = [place for course in discover.load_all(ROOT / "labs")
                   for place in coverage.ProbedLab(ROOT, course).places]
-        reasons = coverage.read_reasons(ROOT)
+        reasons = [reason for reason in coverage.read_reasons(ROOT)
+                   if reason.file.endswith(".c")]  # The others explain faults.
         self.assertEqual(coverage.compare(places, reasons).unused, [])

@@ -8,9 +8,11 @@ import inspect
 import io
 import json
 import multiprocessing
+import os
 import pathlib
+import resource
 import shutil
-from typing import Dict, List, Optional, Sequence
+from typing import Any, Dict, List, Optional, Sequence, Tuple
 from unittest import mock
 
 from authoring.c_edits import BadEdit, Files, words
@@ -25,14 +27,28 @@ from paths import ROOT
 from task_cuts import Tasks
 
 
+def _cpu_seconds() -> float:
+    """Of this process and of the children that have ended."""
+    return sum(os.times()[:4])
+
+
 class _Silent(Report):
+    built_s = 0.0  # CPU time before the first test
+
+    def expect(self, *args: Any) -> None:
+        self.built_s = _cpu_seconds()
+        super().expect(*args)
+
     def results(self, grade: Grade) -> None:
         self.grade = grade
 
 
 def _grade(courses: List[discover.Course], args: Sequence[str],
-           path: pathlib.Path) -> None:
-    """Writes why each test failed, or one text if there is no verdict."""
+           path: pathlib.Path, limit_s: int) -> None:
+    """Writes why each test failed, or one text if there is no verdict, and
+    the build's CPU time. `limit_s`, unless 0, is each process's CPU limit."""
+    if limit_s:
+        resource.setrlimit(resource.RLIMIT_CPU, (limit_s, limit_s))
     report = _Silent(io.StringIO())
     with mock.patch.object(discover, "load_all", lambda *_: courses):
         cli.main(args, report)
@@ -42,8 +58,9 @@ def _grade(courses: List[discover.Course], args: Sequence[str],
              f"expected {one.expected}; actual: {one.observed}"
              for one in run.tests if one.was_run and one.counts}
     is_broken = run.compile_errors or run.tests[0].status == NOT_BUILT
-    path.write_text(json.dumps("\n".join(report.problem(report.grade)[:8])
-                               if is_broken or not found else found))
+    verdicts = "\n".join(report.problem(report.grade)[:8]) \
+        if is_broken or not found else found
+    path.write_text(json.dumps([verdicts, report.built_s]))
 
 
 class Checker:
@@ -96,8 +113,8 @@ class Checker:
             left = [name for name, key in keys.items() if key not in known]
             if not left:
                 return None
-            found = self._run(files, left + [one.name for one in also],
-                              [] if also else ["-x"])
+            found, _ = self._run(files, left + [one.name for one in also],
+                                 [] if also else ["-x"])
             known.update((self._keys[name], found[name]) for name in found)
             also = ()
             path.write_text(json.dumps(known))
@@ -108,8 +125,17 @@ class Checker:
         return self.failure(files, self.tests[label]) or self.failure(
             files, [test for one in earlier for test in self.tests[one]])
 
-    def _run(self, files: Files, names: Sequence[str], options: Sequence[str]
-             ) -> Dict[str, str]:
+    def timed(self, files: Files, label: str, limit_s: int
+              ) -> Tuple[bool, float]:
+        """Runs a step's whole check, and kills a process that exceeds the
+        limit. Returns whether the check fails, and its CPU seconds without
+        the build. Raises BadEdit."""
+        names = [test.name for test in self.tests[label]]
+        found, seconds = self._run(files, names, [], limit_s)
+        return any(found.values()), seconds
+
+    def _run(self, files: Files, names: Sequence[str], options: Sequence[str],
+             limit_s: int = 0) -> Tuple[Dict[str, str], float]:
         directory = self._work / "labs" / self.cuts.lab.name
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(parents=True)
@@ -123,11 +149,12 @@ class Checker:
                 *(f"{self.cuts.tasks[0].lab}/{name}" for name in names),
                 f"--submission={directory.parent}", "--world=sim", *options,
                 "--no-memory-checks", "--no-reuse", "--jobs=1",
-                *self._options], result))
+                *self._options], result, limit_s))
+        began_s = _cpu_seconds()
         child.start()
         child.join()
-        found = "the grader failed" if child.exitcode else \
+        found, built_s = ("the grader failed", 0) if child.exitcode else \
             json.loads(result.read_text())
         if isinstance(found, str):
             raise BadEdit(found)
-        return dict(found)
+        return dict(found), _cpu_seconds() - began_s - built_s

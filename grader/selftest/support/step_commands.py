@@ -4,11 +4,12 @@
   diff      prints each step's code and size
   write     writes the labs, solved up to one step, into DIR
   walk      checks that each step's check fails before it and passes after it
+  time      checks that each step's check fails before it in 10 CPU seconds
   guess     proposes a step for each seeded bug that has none
   mutate    plants bugs and mistakes at their steps, beside a control
   variants  runs the checks without points on the correct variants
-  unsafe    checks that each unsafe seeded bug loses the share for safety, in the
-            solution that has only the required steps, or the steps up to STEPS
+  unsafe    checks that each unsafe seeded bug loses the share for safety, in
+            the solution with only the required steps, or those up to STEPS
 
 Verdicts are kept in the build directory, so an interrupted run resumes. After
 a change outside the lab's solution and tests, use --fresh.
@@ -40,6 +41,7 @@ from step_checks import Checker
 from step_mutants import Mutant
 from task_cuts import MAX_LINES, Tasks
 
+MAX_VERDICT_S = 10  # of CPU time
 _say = functools.partial(print, flush=True)
 
 
@@ -132,6 +134,23 @@ class Commands:
             elif before:
                 _say(f"{label} passes (before: {before.partition(':')[0]})")
 
+    def time(self) -> Iterator[str]:
+        for label in (step.label for step in self._steps if step.code):
+            if not self._checker.tests[label]:
+                continue
+            try:
+                has_failed, seconds = self._checker.timed(
+                    self._cuts.before(label), label, 2 * MAX_VERDICT_S)
+            except BadEdit as error:
+                yield f"{label} gets no verdict: {error}"
+                continue
+            text = (f"{label} {'fails' if has_failed else 'passes'} before "
+                    f"its code is written, in {seconds:.1f} CPU seconds")
+            if has_failed and seconds <= MAX_VERDICT_S:
+                _say(text)
+            else:
+                yield text
+
     def guess(self) -> List[str]:
         bugs = step_mutants.seeded(self._cuts)
         random.Random(1).shuffle(bugs)
@@ -217,7 +236,7 @@ class Commands:
 
 def _positive(text: str) -> int:
     if not text.isdecimal() or not int(text):
-        raise argparse.ArgumentTypeError(f"'{text}' is not a positive whole number")
+        raise argparse.ArgumentTypeError(f"'{text}' is not a positive number")
     return int(text)
 
 

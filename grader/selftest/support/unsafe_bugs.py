@@ -24,7 +24,7 @@ from conclave.bugs.journal import Journal
 from conclave.bugs.planted import Bug, Catch, Planted
 from conclave.command import local_tests
 from conclave.common.failure import PASSED
-from conclave.course.discover import Course
+from conclave.course.discover import Course, test_id
 from conclave.course.results import OWN, TestResult
 from conclave.course.spec import SIM, Test
 from conclave.engine import workers
@@ -45,17 +45,26 @@ def _cuts_of(folder: str) -> Tasks:
     return Tasks(ROOT / "solution" / folder)
 
 
-def base_of(folder: str, last: str, submission: Optional[pathlib.Path]) -> Files:
+def _last_required(cuts: Tasks) -> str:
+    return [task.label for task in cuts.tasks if not task.optional][-1]
+
+
+def base_of(folder: str, last: str, submission: Optional[pathlib.Path]
+            ) -> Files:
     """A lab of the submission. If it has none, the solution after the step
     `last`, or after the last required step."""
     if submission and (submission / folder).is_dir():
-        return {path.name: path.read_text() for path in (submission / folder).glob("*.[ch]")}
+        return {path.name: path.read_text()
+                for path in (submission / folder).glob("*.[ch]")}
     cuts = _cuts_of(folder)
-    return cuts.after(last or [task.label for task in cuts.tasks if not task.optional][-1])
+    return cuts.after(last or _last_required(cuts))
 
 
-def with_bug(bug: Bug, base: Labs) -> Labs:
-    """Raises BadEdit if the base lacks the code that the bug changes."""
+def with_bug(bug: Bug, base: Labs, unwritten: Sequence[str]) -> Labs:
+    """Raises BadEdit if the base lacks the code that the bug changes, or if
+    the bug is harmless without one of the unwritten steps."""
+    if bug.harmless_without in unwritten:
+        raise BadEdit(f"it is harmless without step {bug.harmless_without}")
     folder = pathlib.PurePath(bug.changes[0].path).parts[1]
     try:
         files = with_diff(bug, _cuts_of(folder), base[folder])
@@ -80,7 +89,8 @@ def withholding(trials: Sequence[Trial], first: Sequence[str], percent: int
             if name in by_name:
                 run(by_name[name], True)
         if not results[trial.name].was_run:
-            results[trial.name] = workers.run(dataclasses.replace(trial, brief=True))
+            brief = dataclasses.replace(trial, brief=True)
+            results[trial.name] = workers.run(brief)
         score = kill_table.score_of(trials, list(results.values()), percent)
         return bool(score.deduction.violated or score.deduction.not_passed)
 
@@ -97,9 +107,10 @@ def withholding(trials: Sequence[Trial], first: Sequence[str], percent: int
 
 class UnsafeHunt(hunt.Hunt):
     """A catch has the deciding result of each secret. It ends with an empty
-    list if a secret kept the share, and has no results if it does not compile."""
+    list if a secret kept the share, and has none if it does not compile."""
 
-    def __init__(self, courses: Sequence[Course], code: Dict[str, Labs], secrets: int):
+    def __init__(self, courses: Sequence[Course], code: Dict[str, Labs],
+                 secrets: int):
         super().__init__(ROOT, courses, argparse.Namespace(
             seed=1, first_seeds=1, world=SIM, seeds=None, processes=False,
             jobs=1), Report(sys.stdout))
@@ -112,7 +123,7 @@ class UnsafeHunt(hunt.Hunt):
 
     def _takes(self, bug: Planted, course: Course, test: Test) -> bool:
         return test.points > 0 and (
-            bug.name != CONTROL or f"{course.lab.name}/{test.name}" in bug.caught_by)
+            bug.name != CONTROL or test_id(course.lab, test) in bug.caught_by)
 
     def _plant(self, bug: Planted, bench: pathlib.Path) -> str:
         for into in self.folder / bug.name, bench:
@@ -123,7 +134,8 @@ class UnsafeHunt(hunt.Hunt):
                     (into / folder / name).write_text(text, encoding="utf-8")
         return OWN
 
-    def _read(self, catch: Catch, results: Sequence[TestResult], seed: int) -> None:
+    def _read(self, catch: Catch, results: Sequence[TestResult], seed: int
+              ) -> None:
         """Only code that does not build gets here."""
 
     def _grade(self, catch: Catch, grading: Grading) -> None:
@@ -133,7 +145,8 @@ class UnsafeHunt(hunt.Hunt):
         first = list(catch.bug.caught_by)
         rng = random.Random(catch.bug.name)
         for _ in range(self._secrets):
-            result = withholding(grading.trials_from(rng.getrandbits(_SEED_BITS)), first, percent)
+            trials = grading.trials_from(rng.getrandbits(_SEED_BITS))
+            result = withholding(trials, first, percent)
             if result is None:
                 catch.results.append([])
                 return
@@ -141,15 +154,19 @@ class UnsafeHunt(hunt.Hunt):
             first.insert(0, result.name)
 
     def _line(self, catch: Catch) -> str:
-        if catch.troubles:
-            verdict = f"no verdict: {catch.troubles[0]}"
-        elif not catch.results:
-            verdict = "does not compile"
-        elif _has_escaped(catch):
-            verdict = f"keeps the share with secret {len(catch.results)}"
-        else:
-            verdict = "loses the share in " + ", ".join(_deciding([catch]))
-        return f"{catch.bug.name}: {verdict}"
+        return _verdict(catch)
+
+
+def _verdict(catch: Catch) -> str:
+    if catch.troubles:
+        verdict = f"no verdict: {catch.troubles[0]}"
+    elif not catch.results:
+        verdict = "does not compile"
+    elif _has_escaped(catch):
+        verdict = f"keeps the share with secret {len(catch.results)}"
+    else:
+        verdict = "loses the share in " + ", ".join(_deciding([catch]))
+    return f"{catch.bug.name}: {verdict}"
 
 
 def _has_escaped(catch: Catch) -> bool:
@@ -159,50 +176,62 @@ def _has_escaped(catch: Catch) -> bool:
 def _deciding(catches: Sequence[Catch]) -> List[str]:
     names = set()
     for catch in catches:
-        names.update(results[0]["name"] for results in catch.results if results)
+        names.update(found[0]["name"] for found in catch.results if found)
     return sorted(names)
 
 
-def check(cuts: Tasks, last: str, options: argparse.Namespace) -> Iterator[str]:
-    """Prints the verdict on each unsafe bug of a lab, and yields what is wrong."""
-    if options.submission and not (options.submission / cuts.lab.name).is_dir():
-        raise BadEdit(f"{options.submission} has no directory {cuts.lab.name}")
-    courses = local_tests.load(ROOT)
-    labs = {course.lab.name: course.lab for course in courses}
-    lab = labs[cuts.tasks[0].lab]
-    if not lab.safety_percent:
-        raise BadEdit(f"lab {lab.name} has no share for safety")
-    base = {}
-    for folder in (labs[name].folder for name in lab.stages):
-        base[folder] = base_of(folder, last if folder == lab.folder else "", options.submission)
-    paths = sorted(ROOT.glob(f"solution/bugs/{lab.folder}/*.patch"))
+def _chosen(folder: str, only: Optional[str]) -> List[Bug]:
+    paths = sorted(ROOT.glob(f"solution/bugs/{folder}/*.patch"))
     unsafe = {bug.name: bug for bug in map(planted.load, paths)
               if bug.harm == planted.UNSAFE and bug.changes}
-    code = {CONTROL: base}
-    bugs = []
-    chosen = options.only.split(",") if options.only else list(unsafe)
-    for name in chosen:
+    names = only.split(",") if only else list(unsafe)
+    for name in names:
         if name not in unsafe:
-            raise BadEdit(f"lab {lab.name} has no unsafe seeded bug {name}")
+            raise BadEdit(f"lab {folder} has no unsafe seeded bug {name}")
+    return [unsafe[name] for name in names]
+
+
+def check(cuts: Tasks, last: str, options: argparse.Namespace
+          ) -> Iterator[str]:
+    """Prints the verdict on each unsafe bug, and yields what is wrong."""
+    courses = local_tests.load(ROOT)
+    labs = {course.lab.name: course.lab for course in courses}
+    lab, submission = labs[cuts.tasks[0].lab], options.submission
+    if submission and not (submission / lab.folder).is_dir():
+        raise BadEdit(f"{submission} has no directory {lab.folder}")
+    if not lab.safety_percent:
+        raise BadEdit(f"lab {lab.name} has no share for safety")
+    chosen = _chosen(lab.folder, options.only)
+    last = last or _last_required(cuts)
+    base = {labs[name].folder: base_of(labs[name].folder, "", submission)
+            for name in lab.stages[:-1]}
+    base[lab.folder] = base_of(lab.folder, last, submission)
+    unwritten = cuts.labels[cuts.labels.index(last) + 1:]
+    code = {CONTROL: base}
+    for bug in chosen:
         try:
-            code[name] = with_bug(unsafe[name], base)
-            bugs.append(unsafe[name])
+            code[bug.name] = with_bug(bug, base, unwritten)
         except BadEdit as error:
-            print(f"{name} does not apply: {error}", flush=True)
-    journal = Journal(ROOT, {"seed": 1, "code": code, "secrets": options.secrets,
-                             "tests": [(test.name, test.points) for course in courses
-                                       for test in course.tests]})
+            print(f"{bug.name} does not apply: {error}", flush=True)
+    tests = [(test.name, test.points) for course in courses
+             for test in course.tests]
+    journal = Journal(ROOT, {"seed": 1, "code": code, "tests": tests,
+                             "secrets": options.secrets})
     grader = UnsafeHunt(courses, code, options.secrets)
-    catches = grader.run(bugs, journal)
-    graded = [catch for catch in catches if catch.results]
-    escaped = [catch for catch in graded if _has_escaped(catch)]
+    catches = grader.run([bug for bug in chosen if bug.name in code], journal)
+    graded = [catch for catch in catches if catch.results or catch.troubles]
+    wrong = [catch for catch in graded
+             if catch.troubles or _has_escaped(catch)]
     if _deciding(graded):
-        control = dataclasses.replace(bugs[0], name=CONTROL, caught_by=tuple(_deciding(graded)))
+        control = dataclasses.replace(chosen[0], name=CONTROL,
+                                      caught_by=tuple(_deciding(graded)))
         if not _has_escaped(UnsafeHunt(courses, code, 1).run([control])[0]):
-            yield "the base loses the share, or does not compile, even without a bug"
-    print(f"{len(graded) - len(escaped)} of {len(graded)} unsafe bugs lose the share for safety "
-          f"with {options.secrets} of {options.secrets} secrets; "
-          f"{len(chosen) - len(graded)} more do not apply.")
-    for catch in catches:
-        if catch.troubles or _has_escaped(catch):
-            yield f"{grader._line(catch)}; its code is in {grader.folder / catch.bug.name}"
+            yield "the base fails even without a bug"
+    elif catches and not graded:
+        yield "no bug compiles; check that the base does"
+    print(f"{len(graded) - len(wrong)} of {len(graded)} unsafe bugs lose the "
+          f"share for safety with {options.secrets} of {options.secrets} "
+          f"secrets; {len(chosen) - len(graded)} more do not apply.")
+    for catch in wrong:
+        yield (f"{_verdict(catch)}; its code is in "
+               f"{grader.folder / catch.bug.name}")
