@@ -156,7 +156,8 @@ _FIGURE_8 = Story("Figure 8", [
     Step("kill {rival}; heal; restart {leader}; resume {a}; wait",
          "Node {rival} has crashed, and node {leader} is back. Node {new} was "
          "elected, has copied blue to a majority, and has committed it.",
-         [role("rival", "down"), serves("new"), among("new", "leader a")]),
+         [role("rival", "down"), serves("new"), among("new", "leader a"),
+          committed("colour = blue", "new")]),
     Step("",
          "Blue is committed now, but its copies were not enough: node {rival} "
          "could still have won and overwritten it. To stop at that moment, run "

@@ -108,7 +108,7 @@ class Traffic:
             frame = flight.message.frame
             age_us = now_us - frame.time_us
             label = flight.label if flight.is_visible else ""
-            if frame.time_us > began_us:
+            if flight.is_visible and frame.time_us > began_us:
                 continue
             if frame.lost:
                 if not flight.is_lost_at_once:

@@ -54,7 +54,7 @@ class Labels(unittest.TestCase):
         self.delay_ms = 0
         self.send(100, Method.REQUEST_VOTE, 2)
         self.send(100, Method.REQUEST_VOTE, 2, lost="cut")
-        self.assertEqual(self.shown(200, 220),
+        self.assertEqual(self.shown(90, 220),
                          [("", "delivered"), ("", "lost")])
         self.assertEqual(self.shown(900, 920), [])
 
