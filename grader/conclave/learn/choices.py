@@ -45,8 +45,9 @@ class Choice(NamedTuple):
 
 
 def _left(progress: Progress, steps: List[Step]) -> List[Step]:
-    return [step for step in steps if not progress.verdict(step).passed
-            and step.id not in progress.skipped]
+    is_started = progress.code(steps[0].folder).is_started
+    return [step for step in steps if step.id not in progress.skipped
+            and not (is_started and progress.verdict(step).passed)]
 
 
 def _needs(step: Step, below: Step) -> bool:
