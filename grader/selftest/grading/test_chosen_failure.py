@@ -170,13 +170,10 @@ class Evidence(unittest.TestCase):
         self.assertIn("granted (reply in flight)", self.vote(5, True))
         self.assertIn("granted (too late", self.vote(100_001))
 
-    def test_a_recovery_s_unsynced_change_matters_once_the_node_acts(
-            self):
+    def test_a_recovery_s_unsynced_change_matters_once_the_node_acts(self):
         change = mock.Mock(node=1, time_us=20)
-        for crash_us, sent_us, is_irrelevant in (10, 5,
-                                                 True), (10, 25,
-                                                         False), (30, 5,
-                                                                  False):
+        for crash_us, sent_us, is_irrelevant in (
+                (10, 5, True), (10, 25, False), (30, 5, False)):
             record = Record(print)
             record.frames.append(
                 Frame("PING", 0, 1, b"", time_us=sent_us, frm=1))

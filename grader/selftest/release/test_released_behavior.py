@@ -5,7 +5,7 @@ Each store runs in its own kit's simulator, and gets the same generated
 requests at the same virtual times.
 
     make test-all ARGS=released_behavior
-    KITS="1.9 1.10" SEEDS=100 make test-all ARGS=released_behavior
+    KITS=1.10 SEEDS=100 make test-all ARGS=released_behavior
 """
 
 import collections
