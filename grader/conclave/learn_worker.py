@@ -155,7 +155,7 @@ def _verdicts(lab: LabResult) -> Dict[str, bool]:
     failed: Dict[str, List[TestResult]] = {}
     for test in lab.counted.tests:
         task = tasks.checked_by(cli.ROOT / "labs" / lab.folder, test.name,
-                                test.part)
+                                test.part, test.step)
         if task:
             failed.setdefault(
                 task.id, []).extend([] if test.passed else [test])

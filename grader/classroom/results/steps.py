@@ -56,7 +56,8 @@ def _failures(lab: Result) -> Dict[str, List[summary.Test]]:
                 test.get("needs") or \
                 has_simulator and test.get("world") == "real":
             continue
-        task = tasks.checked_by(directory, test["name"], test.get("part", ""))
+        task = tasks.checked_by(directory, test["name"], test.get("part", ""),
+                                test.get("step", ""))
         found.setdefault(task.id if task else lab["name"], []).append(test)
     return found
 

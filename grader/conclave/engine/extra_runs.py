@@ -79,7 +79,7 @@ def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]
                    ) -> List[Test]:
     """The checks of the steps up to that of a failed test, in order."""
     directory = assignment(lab).parent
-    own = tasks.checked_by(directory, failure.name, failure.part)
+    own = tasks.checked_by(directory, failure.name, failure.part, failure.step)
     steps = tasks.of_lab(directory)
     found = []
     for step in steps[:steps.index(own) + 1] if own else ():

@@ -6,10 +6,10 @@ Each check needs only the code up to its step in tasks.ini.
 from __future__ import annotations
 
 import functools
-from typing import Sequence
 
-from conclave import Cluster, Seat, sit
+from conclave import Cluster, sit
 
+from ._durable_replies import _check_reply_survives, _replace_during_sync
 from ._follower_steps import _check, _check_entry
 from .follower import SLOW_STORE
 from .words import APPEND_2, APPEND_3, DURABLE, entries
@@ -43,24 +43,6 @@ async def conflict_inside_request(c: Cluster) -> None:
             await _check_entry(c, seat, term, index, entry_term, True, hint)
 
 
-async def _check_reply_survives(c: Cluster, leader: Seat, call: int,
-                                log: Sequence[tuple[int, bytes]], hint: str
-                                ) -> None:
-    """Crashes node 1 as soon as it has replied to the leader of `log`."""
-    reply = await leader.answer_to(call)
-    index = reply["match_index"] if reply["success"] else 0
-    c.check(index <= len(log), observed=f"match_index {index}",
-            expected=f"match_index is at most {len(log)}, where the "
-                     "leader's log ends")
-    await c.restart(1)
-    (leader,) = await sit(c, leader.id)
-    if index > 0:
-        c.check(await leader.has(reply["term"], index, log[index - 1][0]),
-                expected=f"node 1 keeps entry {index}, which it has "
-                         "acknowledged",
-                observed="it lacks that entry after a crash", hint=hint)
-
-
 @_check_of_five("A reply covers no entry that its sync has missed",
                 config=SLOW_STORE, rule=DURABLE)
 async def stored_during_sync(c: Cluster) -> None:
@@ -82,14 +64,4 @@ async def stored_during_sync(c: Cluster) -> None:
 async def replaced_during_sync(c: Cluster) -> None:
     """A new leader replaces an entry while its term is synced. After that
     sync, the node answers a heartbeat and crashes."""
-    two, three = await sit(c, 2, 3)
-    log = entries(2, "b")
-    await two.give(1, entries=entries(1, "a"))
-    first = await three.send_append(2)
-    await c.sleep(100)
-    await three.send_append(2, entries=log)
-    await three.answer_to(first)
-    await _check_reply_survives(
-        c, three, await three.send_append(2, 1, 2), log,
-        "A sync that started before a truncation does not cover the new "
-        "entries at the same indexes.")
+    await _replace_during_sync(c)
