@@ -110,7 +110,9 @@ class Speed(unittest.TestCase):
         demo = self.start("--lab", "election", "--nodes", "4", "--submission",
                           self.path / "labs",
                           "--with", "election_max_ms=600000")
-        demo.settle(demo.state_differences)
+        wait_until(lambda: all(demo.status(node)["leader"] == 4
+                               for node in demo.ports), "all nodes follow")
+        demo.do("sleep 2")  # Their votes reach their disks.
         before = files()
         demo.do("speed 1/2", "sleep 2")
         wait_until(lambda: set(timers(demo)) == {3}, "only node 3 has a bar")
