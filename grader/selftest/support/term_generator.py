@@ -67,7 +67,7 @@ class Term:
                 lab.late[key] = rng.choice(OWN_LATE[key])
         if rng.random() < 0.3:
             self.facts.late["most_free_days"] = 1
-        self.is_strict = seed % 3 == 2
+        self.is_strict = seed % 3 == 1
         if self.is_strict:  # Late work soon earns nothing without slip days.
             self.facts.late.update(percent_a_day=rng.choice((50, 100, 100)),
                                    most_percent=100)
