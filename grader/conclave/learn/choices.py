@@ -28,7 +28,7 @@ _TEACHES = {
     "transactions": "Two-phase commit that a dead coordinator cannot block.",
     "gossip": "Eventual consistency and CRDTs, with your own protocol."}
 # The other electives use only what the store uses of lab 1.
-_USE_THE_REST_OF_RPC = ("register", "failover")
+_USE_THE_REST_OF_RPC = ("register", "failover", "sharding", "transactions")
 
 
 class Choice(NamedTuple):

@@ -399,16 +399,16 @@ class Rounds(WithLabs):
         self.solve("5-kv", "12")
         first = {"rpc": "rpc/5a", "lease": "lease/1", "register": "rpc/5a",
                  "failover": "rpc/5a", "membership": "lease/1",
-                 "sharding": "sharding/1", "transactions": "sharding/1",
+                 "sharding": "rpc/5a", "transactions": "rpc/5a",
                  "gossip": "gossip/1"}
         for _ in range(2):
             self.assertEqual(offered(), ("kv/12", first))
-        self.learn("sharding")
-        self.assertEqual(offered(), ("sharding/1", {}))
-        self.solve("10-sharding", "11")
-        del first["sharding"]
-        self.assertEqual(offered(), ("sharding/11", {
-            **first, "transactions": "transactions/1"}))
+        self.learn("lease")
+        self.assertEqual(offered(), ("lease/1", {}))
+        self.solve("6-lease", "7")
+        del first["lease"]
+        self.assertEqual(offered(), ("lease/7", {
+            **first, "membership": "membership/1"}))
         self.assertIn("To see it", str(task_page.lines(self.learn("rpc"), 99)))
         self.assertEqual(offered(), ("rpc/5a", {}))
 
