@@ -80,16 +80,36 @@ class Drawn:
     async def transact(self) -> None:
         """WATCH, perhaps another client's command, MULTI, commands and EXEC:
         an entry with checks, on some of which others hang."""
-        client = await self.c.client(self.node)
         keys = self.rng.sample(KEYS, self.rng.randint(1, 2))
-        await self.pass_expiries()
-        await client.cmd("WATCH", *keys)
-        self.c.note(f"WATCH {' '.join(keys)}")
+        client = await self._watch(keys)
         watched = self.versions(keys)
         if self.rng.random() < 0.6:
             await self.send([self.draw(keys * 2, WRITES)])
         commands = [self.draw(KEYS, words) for words in
                     (("MSETNX", "SET"), ("MSETNX", "GET"), WRITES, WRITES)]
+        await self._exec(client, keys, watched, commands)
+
+    async def _refuse_nested_check(self) -> None:
+        """A refused transaction has a check of its own that would fail, and
+        then writes that must still be skipped."""
+        await self.send([("SET", key, b"before") for key in KEYS])
+        client = await self._watch(["a"])
+        watched = self.versions(["a"])
+        await self.send([("SET", "a", b"meanwhile")])
+        await self._exec(client, ["a"], watched, [
+            ("MSETNX", "a", b"new", "b", b"new"),
+            ("SET", "b", b"skipped"), ("SET", "c", b"skipped")])
+        await self.send([("DEL", key) for key in KEYS])
+
+    async def _watch(self, keys: Sequence[str]) -> Any:
+        client = await self.c.client(self.node)
+        await self.pass_expiries()
+        await client.cmd("WATCH", *keys)
+        self.c.note(f"WATCH {' '.join(keys)}")
+        return client
+
+    async def _exec(self, client: Any, keys: Sequence[str],
+                    watched: List[int], commands: Sequence[Words]) -> None:
         await self.pass_expiries()
         await client.send(b"".join(encode_command(*one) for one in
                                    (("MULTI",), *commands, ("EXEC",))))
@@ -268,6 +288,7 @@ async def any_commands(c):
     restarts or time passes. Every reply is compared with the reply from the
     grader's model of the store."""
     one = await drawn(c)
+    await one._refuse_nested_check()
     for turn in range(10):
         for _ in range(c.rng.randint(1, 4)):
             await one.send([one.command() for _ in range(c.rng.randint(1, 6))])
