@@ -347,7 +347,8 @@ async def _check_one_moment(c, has_session):
         client, changed = await c.client(one), None
         await client.cmd("WATCH", *_WATCHED)
         await says(c, one, b"OK", "SET", "brief", "x", "PX", 5)
-        await c.disk.set(one, slow=slow)
+        # Time must also pass in a snapshot that has no sync between pieces.
+        await c.disk.set(one, slow=slow, op_us=1000 if turn == 1 else 0)
         taken = asyncio.ensure_future(c.cmd(one, "SNAPSHOT"))
         stays = asyncio.ensure_future(_persist(c, one))
         while not taken.done():
@@ -359,7 +360,7 @@ async def _check_one_moment(c, has_session):
         await asyncio.gather(stays, changed)
         c.check(await taken == b"OK", expected="SNAPSHOT returns OK",
                 observed=f"{taken.result()!r}")
-        await c.disk.set(one, slow="0,0")
+        await c.disk.set(one, slow="0,0", op_us=0)
         for _ in range(2):      # the first may have to wait for the disk
             await says(c, one, b"OK", "SET", "what time it is", "?")
         await c.restart(one)
