@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import List, Mapping, NamedTuple, Optional, Sequence
+from typing import Dict, List, Mapping, NamedTuple, Optional, Sequence
 
 from conclave.course import deadline_steps, tasks
 from conclave.course.course_file import Assignment, CourseFile
@@ -61,7 +61,7 @@ def by_deadline(plan: CourseFile, lab: str, sections: Mapping[str, Course]
 def mark_assignment(text: str, works: Sequence[Work]) -> str:
     """Numbers the steps as `make learn` does, and marks each deadline's end.
     The other steps and questions stay in place, without points."""
-    headings = {}
+    headings: Dict[str, str] = {}
     for work in works:
         count = len(headings) + len(work.steps)
         for position, step in enumerate(work.steps, len(headings) + 1):
