@@ -67,7 +67,8 @@ class Session:
         # Until the student acts, each verdict may change the current task.
         self._scope = scope
         self.is_review = False  # Staff look at code that they have not edited.
-        self.wants_failure = False
+        self.wants_failure = False  # even if the task is untouched
+        self.wants_report = False   # The page opens on it, if there is one.
         self.chosen_lab = ""  # is finished first, whatever the round
         self._unseen = self._unseen_in_scope()
         self.step = self._first_in_scope()
@@ -128,7 +129,8 @@ class Session:
     @property
     def opens_on_report(self) -> bool:
         """A step opens on its task, until a save or a requested check."""
-        return self._was_edited or self.wants_failure or self.is_review
+        return self._was_edited or self.wants_failure or \
+            self.wants_report or self.is_review
 
     def blockers(self) -> List[Step]:
         """The earlier tasks that keep a passing task from being done."""
@@ -255,7 +257,7 @@ class Session:
             if self._unseen_among([step]):  # Its checkpoint says it was seen.
                 self._worked_on = [step]
             self.outcome = self.earlier = self.score = None
-            self.wants_failure = self._was_edited = False
+            self.wants_failure = self.wants_report = self._was_edited = False
             self.progress.open(step)
 
     # Checks
