@@ -313,7 +313,7 @@ class Openings(InBrowser):
     def test_a_timeout_leads_to_the_suspect_and_to_the_wait(self):
         self.open("applier-not-woken", "applies_committed", "stores_entries",
                   "prev_compared", "conflict_hints")
-        self.assertEqual(self.function(), "has_next")  # the first suspect
+        self.assertEqual(self.function(), "set_commit")  # the first suspect
         self.browser.click("#answer .link")
         self.assertRegex(self.text("#answer"), r'"applier" waits at .* read '
                          r"raft.commit_index = 0 \(now 1\)")
@@ -322,8 +322,8 @@ class Openings(InBrowser):
         self.press("Backspace", "3")
         self.assertIn('"applier" waits', self.text("#answer"))
         self.browser.run(
-            "document.querySelectorAll('#leads .link')[2].click()")
-        self.assertEqual(self.function(), "set_commit")
+            "document.querySelectorAll('#leads .link')[1].click()")
+        self.assertEqual(self.function(), "has_next")  # the second suspect
         self.check_random_use()
 
     def test_figure_8_has_logs_and_its_history_is_links(self):
