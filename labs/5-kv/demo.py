@@ -42,7 +42,7 @@ def entry(data: bytes) -> List[Tuple[str, str]]:
     off gives those that are whole."""
     found: List[Tuple[str, str]] = []
     for name, names, fields in entry_commands(data)[:_MOST_SHOWN]:
-        keys = [key.decode(errors="replace") for key in names]
+        keys = [key.decode(errors="replace") or "''" for key in names]
         rest = fields["value"].decode(errors="replace") if "value" in fields \
             else str(fields.get("amount", ""))
         words = f"{keys[0]} {_SIGNS[name]} {rest}" if name in _SIGNS and keys else " ".join(

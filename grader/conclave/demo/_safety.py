@@ -51,9 +51,11 @@ class Write:
 
 
 def _may_write(texts: Optional[Iterable[str]], key: str) -> bool:
-    # A long command's text may omit some of its keys.
+    # A long command's text may omit some of its keys, and any text may omit
+    # the empty key.
     return texts is None or any(
-        f" {key} " in f" {text} " or text.count(" ") > 3 for text in texts
+        not key or f" {key} " in f" {text} " or text.count(" ") > 3
+        for text in texts
     )
 
 

@@ -143,6 +143,20 @@ class RedLine(unittest.TestCase):
             self.safety.follow(Request(["get", "n"]))(reply)
             self.assertEqual(bool(self.safety.alarm), is_broken, earlier)
 
+    def test_an_empty_key_hides_no_key_of_a_deletion(self):
+        for keys, key, is_broken in (
+            ((b"a", b""), "", False),
+            ((b"a", b"", b"", b"", b"b"), "b", False),
+            ((b"a", b""), "b", True),
+        ):
+            self.start()
+            finish = self.safety.follow(Request(["set", key, "1"]))
+            self.apply(1, entry(command(16, key.encode(), value=b"1")))
+            finish(b"OK")
+            self.apply(1, entry(command(17, *keys)))
+            self.safety.follow(Request(["get", key]))(None)
+            self.assertEqual(bool(self.safety.alarm), is_broken, (keys, key))
+
     def test_a_shard_move_keeps_the_checks_on(self):
         for data, is_broken in (
             (struct.pack("<BQBBQ", 3, 0, 2, 9, 4) + bytes(99), True),
