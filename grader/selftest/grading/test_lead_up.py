@@ -138,8 +138,18 @@ class Heading(unittest.TestCase):
             record = Record(print)
             record.notes += [(0, "1", text) for text in notes]
             self.assertEqual(
-                [planned_faults.is_pending(test, record, record.moment(0))
+                [planned_faults.is_pending(test, "A claim", record, record.moment(0))
                  for test in tests], wanted)
+
+    def test_a_late_fault_is_pending_if_the_title_names_it(self):
+        for title, notes, wanted in (
+                ("A vote survives a crash", [], True),
+                ("A vote survives a crash", ["kill"], False),
+                ("A vote survives a full disk", [], False)):
+            record = Record(print)
+            record.notes += [(0, "1", text) for text in notes]
+            self.assertEqual(planned_faults.is_pending(
+                rechecks_after_a_crash, title, record, record.moment(0)), wanted, title)
 
     def test_a_wait_does_not_refute_a_safety_test(self):
         for is_safety, waited, wanted in (
