@@ -4,6 +4,7 @@ SCREEN_BUGS=20 checks that many more bugs of each core lab. The oracle is the
 whole trace of a replay, which is never shortened.
 """
 
+import json
 import os
 import random
 import re
@@ -12,7 +13,7 @@ import subprocess
 import unittest
 
 from conclave.bugs import planted
-from conclave.course import discover
+from conclave.course import causes, discover
 from conclave.course.spec import SIM
 from conclave.reports.hints import BUFFERED
 from paths import ROOT
@@ -87,7 +88,10 @@ class Screens(unittest.TestCase):
                 ("snapshot_file_start((struct snapshot_id){id.index, "
                  "id.term, 0});", "Progress stalled")):
             path.write_text(text.replace(start, wrong))
-            screen = last_screen(grade("persistence/swarm"))
+            results = WORK / "results.json"
+            screen = last_screen(grade("persistence/swarm", "--json", results))
+            cause, = causes.of(json.loads(results.read_text()))
+            self.assertEqual(cause.title, heading)
             self.assertIn(f": {heading}", screen)
             self.assertNotIn("disks of a majority", screen)
 
