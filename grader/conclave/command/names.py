@@ -71,6 +71,14 @@ def choose(courses: Sequence[Course], names: Sequence[str],
     return chosen, [one.lab.name for one in chosen]
 
 
+def is_one_task(courses: Sequence[Course], names: Sequence[str]) -> bool:
+    """Whether the names select the check of one task, and nothing else."""
+    if len(names) != 1:
+        return False
+    folder, rest = split(names[0], [course.lab.folder for course in courses])
+    return bool(folder and re.fullmatch(tasks.LABEL, rest))
+
+
 def _check(course: Course, label: str) -> List[Tuple[Course, Test]]:
     """The tests of a task, or of all required tasks that share a number."""
     lab, directory = course.lab, _LABS / course.lab.folder

@@ -40,9 +40,9 @@ class Floods(unittest.TestCase):
 
 
 class QuickReasons(Planted):
-    def local(self, *args, steps="0"):
+    def local(self, *args, steps="0", name="election"):
         done = subprocess.run(
-            ["grader/grade", "election", "--submission", self.folder,
+            ["grader/grade", name, "--submission", self.folder,
              "--jobs", "1", *args],
             cwd=ROOT, text=True, stdout=subprocess.PIPE,
             env={**os.environ, "CONCLAVE_STEPS": steps})
@@ -72,6 +72,25 @@ class QuickReasons(Planted):
         self.assertEqual(
             self.local(*tests, "--json", results).count("\nCRASHED  "), 4)
         self.assertTrue(json.loads(results.read_text())["finished"])
+
+    def test_the_check_of_a_step_stops_after_one_endless_loop(self):
+        self.on_vote_request("for (;;) await_sleep(0);")
+        text = self.local("--world=sim", name="election/7")
+        self.assertEqual(text.count("\nCRASHED  "), 1, text)
+        self.assertIn("Stopped after 1 test in", text)
+
+    def test_a_failed_check_of_a_step_skips_its_randomized_tests(self):
+        self.on_vote_request(
+            'if (members_count(members_voters()) == 7) node_fatal("seven");')
+        args = "--world=sim", "--seeds=2", "--no-memory-checks", "--no-reuse"
+        text = self.local(*args, "--jobs=4", name="election/7")
+        self.assertIn("had already failed, so 3 tests did not run", text)
+        self.assertRegex(text.splitlines()[-1], "Incomplete score.*--keep-going")
+        self.assertRegex(text, r"passed .* election/all_restart")
+        self.assertNotRegex(text, "election/(swarm|storm|every_crash)")
+        for name, more in ("election/7", ["--keep-going"]), ("election/C", []):
+            self.assertRegex(self.local(*args, *more, name=name),
+                             r"passed .* election/storm")
 
     def test_a_test_with_many_cases_names_the_failing_message(self):
         self.on_vote_request(

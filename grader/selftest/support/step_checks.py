@@ -34,6 +34,7 @@ def _cpu_seconds() -> float:
 
 class _Silent(Report):
     built_s = 0.0  # CPU time before the first test
+    shows_verdicts_early = True  # As in `make learn`, no diagnosis delays them.
 
     def expect(self, *args: Any) -> None:
         self.built_s = _cpu_seconds()
@@ -127,11 +128,10 @@ class Checker:
 
     def timed(self, files: Files, label: str, limit_s: int
               ) -> Tuple[bool, float]:
-        """Runs a step's whole check, and kills a process that exceeds the
-        limit. Returns whether the check fails, and its CPU seconds without
-        the build. Raises BadEdit."""
-        names = [test.name for test in self.tests[label]]
-        found, seconds = self._run(files, names, [], limit_s)
+        """Runs a step's check as a student does, and kills a process that
+        exceeds the limit. Returns whether the check fails, and its CPU seconds
+        without the build. Raises BadEdit."""
+        found, seconds = self._run(files, [label], [], limit_s)
         return any(found.values()), seconds
 
     def _run(self, files: Files, names: Sequence[str], options: Sequence[str],

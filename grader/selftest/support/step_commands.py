@@ -135,8 +135,9 @@ class Commands:
                 _say(f"{label} passes (before: {before.partition(':')[0]})")
 
     def time(self) -> Iterator[str]:
-        for label in (step.label for step in self._steps if step.code):
-            if not self._checker.tests[label]:
+        for step in self._steps:
+            label = step.label
+            if not (step.code and self._checker.tests[label]):
                 continue
             try:
                 has_failed, seconds = self._checker.timed(
@@ -146,7 +147,8 @@ class Commands:
                 continue
             text = (f"{label} {'fails' if has_failed else 'passes'} before "
                     f"its code is written, in {seconds:.1f} CPU seconds")
-            if has_failed and seconds <= MAX_VERDICT_S:
+            # The required steps may already meet an optional step's target.
+            if (has_failed or step.optional) and seconds <= MAX_VERDICT_S:
                 _say(text)
             else:
                 yield text

@@ -317,7 +317,7 @@ async def starts_without_old_files(c: Cluster) -> None:
 
 
 @_follower_test("A segment stays until the next one has a durable batch",
-                rule=KEPT)
+                rule=KEPT, needs="former_files_go")
 async def last_segment_stays(c: Cluster) -> None:
     """A snapshot covers several segments. While they are removed, an entry
     starts a new segment, and the node crashes. The crash keeps all
