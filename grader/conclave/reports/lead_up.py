@@ -1,7 +1,7 @@
 """The fields that show what led up to a failure: `fault` and `requests`.
 
-On the last screen of a grade, they take the rows of less useful lines, so they
-never make that screen longer.
+They take the rows of less useful lines, such as the first steps, so that they
+do not make the screen longer.
 """
 
 from __future__ import annotations
@@ -13,18 +13,26 @@ from ..course.results import TestResult
 from .explanation import (_LAST_STEPS, LABEL_WIDTH, Fields, _events, _indented,
                           _last_events, fit, rows)
 
+_OMITTED = "... (the replay has the earlier steps)"
 _TOP_LINES = 12  # A fault among so many first lines is near enough to the top.
 
 
 def add_to(full: Fields, test: TestResult, columns: int) -> None:
-    """Adds both fields for a screen that scrolls."""
+    """Adds both fields for a screen that scrolls. It grows only if there are
+    too few steps to make room."""
     evidence, width = test.evidence, columns - LABEL_WIDTH
+    height, steps = _height(full, columns), full.get("steps", [])
     if evidence.last_fault:
         full["fault"] = _indented([evidence.last_fault.strip()], width)
     if evidence.requests:
         full["requests"] = _indented(evidence.requests, width)
         full["messages"] = _indented((line for line in evidence.messages
                                       if line not in evidence.requests), width)
+    for count in range(len(steps), _LAST_STEPS - 1, -1):
+        if _height(full, columns) <= height:
+            break
+        kept = _last_events("steps", steps, count, evidence.fault_steps)
+        full["steps"] = steps if kept == steps else [_OMITTED, *kept[1:]]
 
 
 def fit_screen(full: Fields, test: TestResult, height: int, columns: int

@@ -92,6 +92,21 @@ class Screen(unittest.TestCase):
             labels.update(after)
         self.assertLessEqual({"fault", "requests"}, labels)
 
+    def test_a_screen_that_scrolls_gives_up_its_first_steps(self):
+        story = [f"{number}. step" for number in range(1, 21)]
+        for count in range(4):
+            test = result(story=story)
+            test.evidence.requests = [f"request {at}" for at in range(count)]
+            test.evidence.last_fault = story[1]
+            test.evidence.fault_steps = [story[1]]
+            full = explanation.fields(test, None, explanation.Workspace(), 100)
+            height = sum(map(len, full.values()))
+            lead_up.add_to(full, test, 100)
+            self.assertEqual(sum(map(len, full.values())), height)
+            self.assertEqual(full["fault"], [story[1]])
+            self.assertEqual([line.strip() for line in full["steps"]], [
+                "... (the replay has the earlier steps)", story[1], *story[count + 3:]])
+
     def test_requests_are_shown_if_a_scripted_peer_got_the_last_new_one(self):
         def shown(*sent, since_us=0):
             frames = [Frame("REQUEST", Method.REQUEST_VOTE, at, encode_request(
