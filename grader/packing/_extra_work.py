@@ -10,7 +10,7 @@ import pathlib
 import re
 from typing import Dict, List
 
-from conclave.course import syllabus, tasks
+from conclave.course import deadline_steps, syllabus, tasks
 from conclave.course.discover import Course
 
 from .assignments import literal
@@ -23,11 +23,8 @@ def announce(text: str, directory: pathlib.Path, original: Course,
              graded: Course) -> str:
     """Edits the assignment of the lab in `directory`. `original` has today's
     tests, and `graded` has the course's."""
-    points: Dict[str, int] = {}
-    for step in tasks.of_lab(directory):
-        tests = tasks.tests_of(directory, step, graded.tests)
-        if step.optional and any(test.points for test in tests):
-            points[step.label] = sum(test.points for test in tests)
+    points = {step.partition("/")[2]: number for step, number
+              in deadline_steps.optional_points(directory, graded).items()}
     sections = [_with_points(section, points)
                 for section in _SECTION.split(text)]
     items = [f"the optional step {graded.lab.name}/{label} ({_count(number)})"

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import List, NamedTuple, Optional, Sequence, Set
+from typing import Dict, List, NamedTuple, Optional, Sequence, Set
 
 from basics import lab_names
 
@@ -123,6 +123,17 @@ def assigned(directory: pathlib.Path, course: Course) -> List[Task]:
     later = {task.label for task in after_end(directory, course.lab)}
     return [task for task in checked(directory, course)
             if task.label not in later]
+
+
+def optional_points(directory: pathlib.Path, course: Course) -> Dict[str, int]:
+    """By id, the optional steps that give points. An earlier kit's tests may
+    check steps that are optional today."""
+    found = {}
+    for task in tasks.of_lab(directory):
+        if task.optional:
+            found[task.id] = sum(test.points for test in tasks.tests_of(
+                directory, task, course.tests))
+    return {step: points for step, points in found.items() if points}
 
 
 def all_questions(directory: pathlib.Path) -> List[int]:

@@ -22,6 +22,18 @@ def is_staged(plan: CourseFile) -> bool:
     return any(lab.earlier or lab.through for lab in plan.labs.values())
 
 
+def optional_points(root: pathlib.Path, plan: CourseFile) -> Dict[str, int]:
+    """By id, the optional steps whose tests give points in the course's kit."""
+    if not plan.kit:
+        return {}
+    found = {}
+    defined = frozen_tests.load_all(root, plan.kit)
+    for course in older.graded(root, plan.kit, syllabus.apply(plan, defined)):
+        found.update(deadline_steps.optional_points(
+            root / "labs" / course.lab.folder, course))
+    return found
+
+
 class DueSteps:
     """Raises BadCourse and BadKit."""
 

@@ -7,6 +7,7 @@ from typing import Callable, List
 
 from ..course import maximum, tasks
 from ..reports.explanation import short_path
+from ..reports.summary import plural
 from . import choices, milestones, route
 from .progress import Progress
 from .route import Step
@@ -191,8 +192,14 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
         return [Line(f"The code of {step.folder} that is due on {due} is "
                      "done. When its written questions are answered, run: "
                      "make submission", GREEN)]
-    lines = [Line(f"The code of {step.folder} is done. When its answers.md is "
-                  "complete, run: make submission", GREEN)]
+    optional = route.optional_with_checks(progress.root, step)
+    points = progress.optional_points
+    done = f"The code of {step.folder} is done."
+    if any(other.id in points for other in optional):
+        done = (f"The required steps of {step.folder} are done, but this "
+                "course also grades some optional steps.")
+    lines = [Line(f"{done} When its answers.md is complete, run: make "
+                  "submission", GREEN)]
     note = maximum.note(progress.root, [step.lab])
     if not step.is_assigned:
         lines = [Line(f"The code of {step.folder} is done.", GREEN)]
@@ -203,9 +210,11 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
             f"other {len(rest)} steps give"
         return [*lines, Line(f"Its {count} no points in this course "
                              f"({progress.command} TASK={rest[0].id}).")]
-    for optional in route.optional_with_checks(progress.root, step):
-        lines.append(Line(f"Optional: {optional.subject} "
-                          f"({progress.command} TASK={optional.id})"))
+    for other in optional:
+        kind = f"Gives {plural(points[other.id], 'point')}" \
+            if other.id in points else "Optional"
+        lines.append(Line(f"{kind}: {other.subject} "
+                          f"({progress.command} TASK={other.id})"))
     labels = [task.label
               for task in tasks.of_lab(progress.root / "labs" / step.folder)
               if task.optional and not task.tests]

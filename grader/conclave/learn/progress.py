@@ -78,6 +78,10 @@ class Progress:
             return "make learn"
         return f"make learn SUBMISSION={shlex.quote(str(self.submission))}"
 
+    @functools.cached_property
+    def optional_points(self) -> Dict[str, int]:
+        return _due_steps.optional_points(self.root, self.plan)
+
     def of_lab(self, step: Step) -> List[Step]:
         return self._by_lab[step.folder]
 
@@ -205,8 +209,7 @@ class Progress:
     def _is_rest_written(self, step: Step) -> bool:
         """Whether every later step of the lab shows an edit, as far as a step
         can. One edit may have been made for an earlier step."""
-        later = [other for other in self.of_lab(step)[self.position(step):]
-                 if other.new_code]
+        later = [other for other in self.after(step) if other.new_code]
         code = self.code(step.folder)
         return bool(later) and all(code.has_edited(other.new_code)
                                    for other in later)
