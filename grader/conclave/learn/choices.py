@@ -10,7 +10,7 @@ from typing import List, NamedTuple, Optional, Tuple
 
 from ..course import self_study
 from ..submissions import hunts
-from . import markdown, screen
+from . import markdown, resuming, screen
 from .progress import Progress
 from .route import Step
 from .screen import BOLD, DIM, REVERSE, Line
@@ -94,7 +94,7 @@ def without_unchosen(progress: Progress, steps: List[Step]) -> List[Step]:
     """Leaves out the extras that the learner is not working on."""
     if not _has_extras(progress):
         return steps
-    chosen = progress.extras_in_progress()
+    chosen = resuming.extras_in_progress(progress)
     return [step for step in steps
             if not step.is_extra or step.lab in chosen] or steps
 

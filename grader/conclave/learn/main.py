@@ -23,7 +23,7 @@ from ..reports.explanation import printable, short_path
 from ..submissions import hunts
 from ..submissions.older import BadKit
 from . import (changes_page, choices, hint_page, model, model_page, notices,
-               puzzles, route, screen, task_page, terminal)
+               puzzles, resuming, route, screen, task_page, terminal)
 from .check import Check, Outcome
 from .interactive import Interactive
 from .progress import Progress
@@ -196,8 +196,8 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
             lambda one: not progress.code(one.folder).is_started,
             scope)) or scope
     elif not name:
-        scope = choices.without_unchosen(progress, progress.resumed())
-    if not label and (is_review or not progress.is_past_the_course()):
+        scope = choices.without_unchosen(progress, resuming.ordered(progress))
+    if not label and (is_review or not resuming.is_past_the_course(progress)):
         scope = [step for step in scope if step.is_assigned] or scope
     session = Session(progress, scope)
     if name and not label:

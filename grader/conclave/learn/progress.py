@@ -311,7 +311,7 @@ class Progress:
 
     # What is next
 
-    def _shows_work(self, step: Step) -> bool:
+    def shows_work(self, step: Step) -> bool:
         return self.verdict(step).has_ever_passed or \
             self.code(step.folder).has_edited(step.new_code)
 
@@ -321,82 +321,12 @@ class Progress:
         found: List[Step] = []
         covered: Set[str] = set()
         for step in reversed(self.steps):
-            if step.folder not in covered and self._shows_work(step):
+            if step.folder not in covered and self.shows_work(step):
                 covered.update(step.stack)
             if step.folder in covered or \
                     found and step.round == route.NO_ROUND:
                 found.append(step)
         return found[::-1]
-
-    def resumed(self) -> List[Step]:
-        """All steps, in the order in which a new session looks for an open
-        one: in each round, the work that is in progress comes first."""
-        last = self._last_worked_on()
-        if last is None:
-            return list(self.steps)
-        in_lab = self.of_lab(last)
-        if last.round == route.NO_ROUND:
-            return sorted(self.steps, key=lambda step: step not in in_lab)
-        first = [step for step in in_lab if step.round == route.FIRST_ROUND]
-        first += self._begun_stretch(last)
-        return sorted(self.steps, key=lambda step: (
-            not step.is_assigned, step.round, step not in first))
-
-    def extras_in_progress(self) -> Set[str]:
-        """The labs whose extra steps the student has last opened or edited."""
-        last = self._last_worked_on()
-        return {step.lab for step in self.steps if step.is_extra and (
-            step.id == self.last_opened
-            or last and step.lab == last.lab and self._shows_work(step))}
-
-    def is_past_the_course(self) -> bool:
-        """Whether the student has opened or begun a step without points."""
-        return any(step.id == self.last_opened or
-                   self.code(step.folder).has_edited(step.new_code)
-                   for step in self.steps if not step.is_assigned)
-
-    def _begun_stretch(self, of_lab: Step) -> List[Step]:
-        """The stretch of a lab's next step, if the student has begun it, or
-        has come to it lab by lab, as in kit 1.10."""
-        step = self.first_open(self.of_lab(of_lab))
-        if step is None:
-            return []
-        stretch = self.stretch(step)
-        so_far = stretch[:stretch.index(step) + 1]
-        is_begun = step.id == self.last_opened or \
-            any(map(self._shows_work, so_far))
-        others = [other for other in self.steps
-                  if other.chapter and other.new_code and other.lab != step.lab
-                  and other.id not in self.skipped]
-        below = [other for other in others if other.folder in step.stack]
-        written = [other for other in others
-                   if self.code(other.folder).has_edited(other.new_code)]
-        return stretch if is_begun or below and below == written else []
-
-    def _last_worked_on(self) -> Optional[Step]:
-        """A step of the lab with the newest C file. But an edit below the lab
-        that was last shown is a repair, unless it begins an open step."""
-        labs = [steps[0] for steps in self._by_lab.values()
-                if self._is_in_progress(steps)]
-        newest = max(reversed(labs), default=None,
-                     key=lambda step: self.code(step.folder).saved_ns)
-        if newest is None:
-            return None
-        for shown in labs:
-            if self._opened[0].startswith(f"{shown.lab}/") and \
-                    newest.folder in shown.stack[:-1]:
-                step = self.first_open(self.of_lab(newest))
-                if step is None or not self._shows_work(step):
-                    return shown
-        return newest
-
-    def _is_in_progress(self, steps: Sequence[Step]) -> bool:
-        """Whether a lab shows signs of work, and has code to run on."""
-        if not all(self.code(folder).is_started for folder in steps[0].stack
-                   if folder in self._by_lab):
-            return False
-        return self.code(steps[0].folder).has_own_design or \
-            any(map(self._shows_work, steps))
 
     def first_open(self, steps: Sequence[Step], is_final: bool = False,
                    unseen: Collection[Step] = ()) -> Optional[Step]:
