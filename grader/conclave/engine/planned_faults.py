@@ -27,8 +27,9 @@ _CALLS = {
                      "full", "room"), _DISK),
     **dict.fromkeys(("kill", "power_cut", "crash_at", "restart", "cut",
                      "cut_one_way", "partition", "isolate", "loss"), _OTHER)}
-_IN_TITLE = {_DISK: re.compile(r"full disk|failed sync|damage", re.IGNORECASE),
-             _OTHER: re.compile(r"crash|restart|power|partition", re.IGNORECASE)}
+_IN_TITLE = {
+    _DISK: re.compile(r"full disk|failed sync|damage", re.IGNORECASE),
+    _OTHER: re.compile(r"crash|restart|power|partition", re.IGNORECASE)}
 _COMMANDS = ("kill", "crash", "link", "partition")  # in a record
 _MAX_DEPTH = 3  # of nested helpers
 
@@ -69,8 +70,8 @@ def _planned(function: Callable[..., Any], depth: int = 0,
     for statement in definition.body:
         for call in _calls(statement, anywhere):
             owner, name = _callee(call)
-            is_late = not depth and call.lineno > middle and name not in _DAMAGE
-            if is_late and not anywhere:
+            is_late = not depth and call.lineno > middle
+            if is_late and name not in _DAMAGE and not anywhere:
                 continue
             if owner in ("c", "disk"):
                 words = [name, *(keyword.arg for keyword in call.keywords)]

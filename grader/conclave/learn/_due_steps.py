@@ -23,7 +23,7 @@ def is_staged(plan: CourseFile) -> bool:
 
 
 def optional_points(root: pathlib.Path, plan: CourseFile) -> Dict[str, int]:
-    """By id, the optional steps whose tests give points in the course's kit."""
+    """By id, the optional steps that give points in the course's kit."""
     if not plan.kit:
         return {}
     found = {}

@@ -105,7 +105,8 @@ class Screen(unittest.TestCase):
             self.assertEqual(sum(map(len, full.values())), height)
             self.assertEqual(full["fault"], [story[1]])
             self.assertEqual([line.strip() for line in full["steps"]], [
-                "... (the replay has the earlier steps)", story[1], *story[count + 3:]])
+                "... (the replay has the earlier steps)", story[1],
+                *story[count + 3:]])
 
     def test_requests_are_shown_if_a_scripted_peer_got_the_last_new_one(self):
         def shown(*sent, since_us=0):
@@ -153,7 +154,7 @@ class Heading(unittest.TestCase):
             record = Record(print)
             record.notes += [(0, "1", text) for text in notes]
             self.assertEqual(
-                [planned_faults.is_pending(test, "A claim", record, record.moment(0))
+                [planned_faults.is_pending(test, "", record, record.moment(0))
                  for test in tests], wanted)
 
     def test_a_late_fault_is_pending_if_the_title_names_it(self):
@@ -163,8 +164,9 @@ class Heading(unittest.TestCase):
                 ("A vote survives a full disk", [], False)):
             record = Record(print)
             record.notes += [(0, "1", text) for text in notes]
-            self.assertEqual(planned_faults.is_pending(
-                rechecks_after_a_crash, title, record, record.moment(0)), wanted, title)
+            is_pending = planned_faults.is_pending(
+                rechecks_after_a_crash, title, record, record.moment(0))
+            self.assertEqual(is_pending, wanted, title)
 
     def test_a_wait_does_not_refute_a_safety_test(self):
         for is_safety, waited, wanted in (

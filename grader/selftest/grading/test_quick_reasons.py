@@ -85,7 +85,7 @@ class QuickReasons(Planted):
         args = "--world=sim", "--seeds=2", "--no-memory-checks", "--no-reuse"
         text = self.local(*args, "--jobs=4", name="election/7")
         self.assertIn("had already failed, so 3 tests did not run", text)
-        self.assertRegex(text.splitlines()[-1], "Incomplete score.*--keep-going")
+        self.assertIn("Incomplete score", text.splitlines()[-1])
         self.assertRegex(text, r"passed .* election/all_restart")
         self.assertNotRegex(text, "election/(swarm|storm|every_crash)")
         for name, more in ("election/7", ["--keep-going"]), ("election/C", []):

@@ -78,13 +78,14 @@ class PinnedKit(WithLabs):
     def test_the_end_of_a_lab_names_the_optional_steps_that_give_points(self):
         def lab_end(plan):
             progress = Progress(ROOT, self.labs, plan)
-            last = [step for step in progress.steps if step.lab == "persistence"][-1]
+            *_, last = (step for step in progress.steps
+                        if step.lab == "persistence")
             return text(notices._lab_end(progress, last))
 
         pinned = lab_end(plan_of("[course]\nkit = 1.10\n[lab persistence]\n"))
         self.assertIn("also grades some optional steps", pinned)
-        self.assertEqual(re.findall(r"(?m)^Gives (\d+) point.*/(\w+)\)$", pinned),
-                         [("1", "12b"), ("2", "15b")])
+        graded = re.findall(r"(?m)^Gives (\d+) point.*/(\w+)\)$", pinned)
+        self.assertEqual(graded, [("1", "12b"), ("2", "15b")])
         self.assertNotRegex(lab_end(CourseFile()), "Gives|also grades")
 
 

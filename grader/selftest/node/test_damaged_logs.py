@@ -55,7 +55,8 @@ class DamagedLogs(BackupCluster):
         self.unpack("kv-setrange")
         self.restore("1", f"(?s){SKIPPED}.*{UNVERIFIED}")
         with self.cluster:
-            self.assertIn("at most 1024", self.ask("REQ", self.ask("SESSION"), 1, "DEL", LONG_KEY))
+            reply = self.ask("REQ", self.ask("SESSION"), 1, "DEL", LONG_KEY)
+            self.assertIn("at most 1024", reply)
             self.check_keys()
 
     def test_an_entry_of_a_newer_kit_stops_the_node(self):

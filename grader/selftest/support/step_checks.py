@@ -34,7 +34,7 @@ def _cpu_seconds() -> float:
 
 class _Silent(Report):
     built_s = 0.0  # CPU time before the first test
-    shows_verdicts_early = True  # As in `make learn`, no diagnosis delays them.
+    shows_verdicts_early = True  # as in `make learn`
 
     def expect(self, *args: Any) -> None:
         self.built_s = _cpu_seconds()
