@@ -40,13 +40,13 @@ class Floods(unittest.TestCase):
 
 
 class QuickReasons(Planted):
-    def local(self, *args, steps="0", name="election"):
+    def local(self, *args, steps="0", name="election", status=1):
         done = subprocess.run(
             ["grader/grade", name, "--submission", self.folder,
              "--jobs", "1", *args],
             cwd=ROOT, text=True, stdout=subprocess.PIPE,
             env={**os.environ, "CONCLAVE_STEPS": steps})
-        self.assertEqual(done.returncode, 1, done.stdout)
+        self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout
 
     def on_vote_request(self, code):
@@ -91,6 +91,19 @@ class QuickReasons(Planted):
         for name, more in ("election/7", ["--keep-going"]), ("election/C", []):
             self.assertRegex(self.local(*args, *more, name=name),
                              r"passed .* election/storm")
+
+    def test_a_step_still_passes_on_the_reference_labs_below_it(self):
+        self.file.write_text(self.original)
+        path = self.folder / "1-rpc" / "rpc.c"
+        original, line = path.read_text(), "    link_start();\n"
+        self.addCleanup(path.write_text, original)
+        for bug in 'node_fatal("seven");', "for (;;) await_sleep(0);":
+            path.write_text(original.replace(
+                line, f"{line}if (node_config()->node_count == 7) {bug}\n"))
+            text = self.local("--world=sim", "--seeds=2", "--no-memory-checks",
+                              name="election/7", status=0)
+            self.assertRegex(text, r" 0/1 +election/seven_nodes")
+            self.assertNotIn("ncomplete", text)
 
     def test_a_test_with_many_cases_names_the_failing_message(self):
         self.on_vote_request(
