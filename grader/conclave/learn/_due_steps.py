@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import pathlib
-from typing import Dict, NamedTuple, Optional, Set
+from typing import Dict, NamedTuple, Optional, Sequence, Set
 
 from ..course import deadline_steps, frozen_tests, schedule, syllabus
 from ..course.course_file import CourseFile
@@ -22,13 +22,19 @@ def is_staged(plan: CourseFile) -> bool:
     return any(lab.earlier or lab.through for lab in plan.labs.values())
 
 
+def _graded(root: pathlib.Path, plan: CourseFile, defined: Sequence[Course]
+            ) -> Dict[str, Course]:
+    return {course.lab.name: course for course in older.graded(
+        root, plan.kit, syllabus.apply(plan, defined))}
+
+
 def optional_points(root: pathlib.Path, plan: CourseFile) -> Dict[str, int]:
     """By id, the optional steps that give points in the course's kit."""
     if not plan.kit:
         return {}
     found = {}
     defined = frozen_tests.load_all(root, plan.kit)
-    for course in older.graded(root, plan.kit, syllabus.apply(plan, defined)):
+    for course in _graded(root, plan, defined).values():
         found.update(deadline_steps.optional_points(
             root / "labs" / course.lab.folder, course))
     return found
@@ -47,12 +53,7 @@ class DueSteps:
                 lab.parts or lab.drop for lab in plan.labs.values())):
             return
         defined = frozen_tests.load_all(root, plan.kit)
-
-        def graded(selected: CourseFile) -> Dict[str, Course]:
-            return {course.lab.name: course for course in older.graded(
-                root, plan.kit, syllabus.apply(selected, defined))}
-
-        whole = graded(plan)
+        whole = _graded(root, plan, defined)
         self.checked = set()
         for course in whole.values():
             self.checked.update(task.id for task in deadline_steps.checked(
@@ -68,7 +69,8 @@ class DueSteps:
             sections = [section for section in turn
                         if section and section.title in times]
             selected = plan.selecting(*sections)
-            courses = whole if selected == plan else graded(selected)
+            courses = whole if selected == plan else \
+                _graded(root, selected, defined)
             for section in sections:
                 is_divided = whole[section.name].lab.last_step
                 self._add(courses[section.name], Due(

@@ -194,12 +194,12 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
                      "make submission", GREEN)]
     optional = route.optional_with_checks(progress.root, step)
     points = progress.optional_points
-    done = f"The code of {step.folder} is done."
+    done = f"The code of {step.folder} is done. When its answers.md is"
     if any(other.id in points for other in optional):
         done = (f"The required steps of {step.folder} are done, but this "
-                "course also grades some optional steps.")
-    lines = [Line(f"{done} When its answers.md is complete, run: make "
-                  "submission", GREEN)]
+                "course also grades some optional steps. When those and "
+                "answers.md are")
+    lines = [Line(f"{done} complete, run: make submission", GREEN)]
     note = maximum.note(progress.root, [step.lab])
     if not step.is_assigned:
         lines = [Line(f"The code of {step.folder} is done.", GREEN)]
