@@ -192,6 +192,9 @@ class Older(Results):
     def test_kit_1_11(self):
         self.check_term("ace6937f")
 
+    def test_kit_1_12(self):
+        self.check_term("809f47b1")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 
