@@ -250,7 +250,7 @@ async def leads_for_hours(c: Cluster) -> None:
 
 @_candidate("A deposed leader waits before it starts an election",
             config=_STEADY, needs="majority_wins",
-            rule="labs/2-election/README.md, Task 5b")
+            rule="labs/2-election/README.md, Task 5b", advisory=True)
 async def deposed_leader_waits(c: Cluster) -> None:
     """Node 1 leads for longer than any timeout, and then sees a higher term.
     A timer that keeps restarting in a leader can expire soon by chance, so

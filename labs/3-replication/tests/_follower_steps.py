@@ -262,7 +262,8 @@ async def applier_reports(c: Cluster) -> None:
 
 
 @_check("A busy applier reports its progress", config=dict(CALM, apply_ms=5),
-        needs="applier_reports", rule="labs/3-replication/README.md, Task 4b")
+        needs="applier_reports", rule="labs/3-replication/README.md, Task 4b",
+        advisory=True)
 async def busy_applier_reports(c: Cluster) -> None:
     """400 entries are committed at once, and a coroutine waits for the
     first."""

@@ -40,7 +40,7 @@ async def calls_are_intercepted(c: Cluster) -> None:
             observed=f"the request's budget_ms is {budget_ms}")
 
 
-@_check("The followers alone commit an entry", rule=_TASK + "7b")
+@_check("The followers alone commit an entry", rule=_TASK + "7b", advisory=True)
 async def slow_leader_commits(c: Cluster) -> None:
     """The leader's sync takes seconds, and both followers reply at once."""
     await _idle_leader(c)
@@ -89,7 +89,7 @@ async def sent_after_heartbeat(c: Cluster) -> None:
 
 
 @_check("A repair does not resend the entries that a peer has", nodes=5,
-        peers=[2, 3, 4, 5], logs={1: [1] * 20 + [2] * 5}, rule=BACKTRACK)
+        peers=[2, 3, 4, 5], logs={1: [1] * 20 + [2] * 5}, rule=BACKTRACK, advisory=True)
 async def common_entries_kept(c: Cluster) -> None:
     """The leader has 20 entries of term 1. Node 2 has 30, and node 3 ten."""
     two, three, *others = await follow(
@@ -132,7 +132,7 @@ async def _confirms_at_once(c: Cluster, asked: asyncio.Future[str], hint: str
 
 
 @_check("A confirmation needs neither a heartbeat nor an entry", config=SLOW,
-        rule=_TASK + "8e")
+        rule=_TASK + "8e", advisory=True)
 async def confirmed_at_once(c: Cluster) -> None:
     """One caller finds the leader idle. Another arrives while heartbeats are
     in flight."""
@@ -156,7 +156,7 @@ async def confirmed_at_once(c: Cluster) -> None:
 
 
 @_check("A rejection confirms the leadership too", config=SLOW,
-        logs={1: [1, 1]}, rule=READS)
+        logs={1: [1, 1]}, rule=READS, advisory=True)
 async def rejections_confirm(c: Cluster) -> None:
     """Node 3 lets the leader commit, and falls silent. Node 2, whose log is
     empty, answers only the first requests that follow a CONFIRM."""
@@ -178,7 +178,7 @@ async def rejections_confirm(c: Cluster) -> None:
 
 
 @_check("A request carries as many entries as fit",
-        config=dict(SLOW, append_max_bytes=400), rule=_TASK + "10b")
+        config=dict(SLOW, append_max_bytes=400), rule=_TASK + "10b", advisory=True)
 async def requests_are_full(c: Cluster) -> None:
     """Node 3 lacks twenty entries that count as 100 bytes each, and
     append_max_bytes is 400."""

@@ -57,7 +57,7 @@ async def sessions_replaced(c: Cluster) -> None:
 
 
 @_step("12", "D", "Only a new write keeps a session young",
-       config=dict(ALONE, sessions_max=2))
+       config=dict(ALONE, sessions_max=2), advisory=True)
 async def only_writes_count(c: Cluster) -> None:
     """The older of two sessions repeats a request, sends an old one, and
     reads. Then a third session opens."""

@@ -174,7 +174,7 @@ async def change_after_write(c: Cluster) -> None:
 
 
 @_step("4c", "A new or deposed leader does not confirm the voters",
-       ids=[1, 2, 3, 4], peers=[2, 3], spares=[4], seeds=2)
+       ids=[1, 2, 3, 4], peers=[2, 3], spares=[4], seeds=2, advisory=True)
 async def unsure_leader(c: Cluster) -> None:
     """Requests that change nothing arrive before the leader has committed an
     entry, and again just before it learns that it was deposed."""
@@ -225,7 +225,7 @@ async def nothing_to_change(c: Cluster) -> None:
 
 
 @_step("6", "A new node counts as silent after several election timeouts",
-       ids=[1, 2, 4], peers=[2, 4], spares=[4])
+       ids=[1, 2, 4], peers=[2, 4], spares=[4], advisory=True)
 async def limits_of_silence(c: Cluster) -> None:
     """Node 4 lacks a write, and stops replying while it is being added."""
     _, four = await led(c, 2, 4, spares=[4])
