@@ -117,11 +117,17 @@ def _settings(asked: Asked, minutes: float) -> Entry:
     return Entry((json.dumps({
         "labs": list(asked.labs), "minutes": minutes,
         **_extent(asked, minutes)._asdict(),
+        **({"words": _deadlines(asked)} if asked.plan.selected else {}),
         "points": {one.lab.name: sum(test.points for test in one.tests)
                    for one in courses},
         "folders": [one.lab.folder for one in asked.courses],
         "visibility": asked.plan.hidden_results, "show_seeds": False}, indent=1)
         + "\n").encode())
+
+
+def _deadlines(asked: Asked) -> List[str]:
+    """The package's course file may also have a lab's earlier deadlines."""
+    return [f"--deadline={title}" for title in asked.plan.selected]
 
 
 def _extent(asked: Asked, minutes: float) -> time_limit.Extent:
@@ -225,7 +231,8 @@ def classroom(inside: Files, asked: Asked, minutes: float) -> Files:
     """A template repository: the students' package, and a workflow that grades
     each push."""
     text = _template("classroom.yml").content.decode()
-    text = text.replace("@LABS@ ", "".join(f"{one} " for one in asked.labs))
+    text = text.replace("@LABS@ ", "".join(
+        f"{word} " for word in (*asked.labs, *_deadlines(asked))))
     text = text.replace("@MINUTES@", f"{minutes:g}")
     return {**inside,
             ".github/workflows/classroom.yml": Entry(text.encode())}

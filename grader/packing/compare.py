@@ -6,11 +6,18 @@ import pathlib
 from collections import Counter
 from typing import Dict, List, NamedTuple, Optional, Sequence
 
-from conclave.course import discover, kit, releases, safety, scoring
+from conclave.course import (discover, kit, releases, safety, scoring,
+                             step_points)
 from conclave.course.discover import Course
-from conclave.course.spec import SAFETY_SINCE, kit_order
+from conclave.course.spec import SAFETY_SINCE, STEP_POINTS_SINCE, kit_order
 
 from .tracked import Trouble
+
+_STEP_POINTS = (
+    f"Since kit {STEP_POINTS_SINCE}, a section with `through` has other "
+    "points: the checks of its steps count, and the steps of the lab's "
+    "earlier deadlines do not. The course file's key `kit` keeps the earlier "
+    "points.")
 
 
 class _Entry(NamedTuple):
@@ -42,6 +49,8 @@ def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
     lines = lines or [f"Kits {old} and {new} have the same tests and points."]
     if safety.is_in_kit(old) != safety.is_in_kit(new):
         lines += safety_lines(courses)
+    if step_points.is_in_kit(old) != step_points.is_in_kit(new):
+        lines.append(_STEP_POINTS)
     return lines
 
 

@@ -365,7 +365,7 @@ def _priced(lab: Lab, prices: Mapping[str, Tuple[float, bool]]) -> Lab:
     for test in (test for test in tests if test["name"] in prices):
         worth = prices[test["name"]][0]
         test.update(score=worth * test["score"] / (test["max_score"] or 1),
-                    max_score=worth)
+                    max_score=worth, paid_earlier=False)
     new = scoring.scored(lab, tests)
     factor = lab["max_score"] / new["max_score"] \
         if new["max_score"] > 1e-9 and any(stays for _, stays in mine) else 1

@@ -4,7 +4,7 @@ safety. Nobody should lose points to a rule that they were not told."""
 from __future__ import annotations
 
 import pathlib
-from typing import List, Sequence
+from typing import List, Optional, Sequence
 
 from conclave.course import safety, scoring
 from conclave.submissions import older
@@ -47,19 +47,27 @@ def remarks(results: pathlib.Path, graded: Sequence[store.Graded]
 
 def warnings(graded: Sequence[store.Graded]) -> List[str]:
     """Names the students who are graded by a rule that their package lacks."""
-    names = [student.student for student in graded if _was_not_told(student)]
-    if not names:
+    not_told = [student for student in graded if _was_not_told(student)]
+    if not not_told:
         return []
-    more = len(names) - _MAX_NAMES
     return [notice(
         "package-before-safety", "these grades use the safety deduction, but "
         "{} submitted from a package that predates it. Announce the rule, or "
         "set safety_percent = off in the course file and grade again",
-        ", ".join(names[:_MAX_NAMES])
-        + (f" and {more} more" if more > 0 else ""))]
+        listed(not_told))]
+
+
+def listed(students: Sequence[store.Graded]) -> str:
+    more = len(students) - _MAX_NAMES
+    return ", ".join(graded.student for graded in students[:_MAX_NAMES]) \
+        + (f" and {more} more" if more > 0 else "")
+
+
+def package_kit(student: store.Graded) -> Optional[str]:
+    return older.package_kit(
+        student.folder / store.SUBMISSION / student.meta.get("top", ""))
 
 
 def _was_not_told(student: store.Graded) -> bool:
-    top = student.folder / store.SUBMISSION / student.meta.get("top", "")
     return any(scoring.deduction_of(lab).percent for lab in student.labs) \
-        and not safety.is_in_kit(older.package_kit(top))
+        and not safety.is_in_kit(package_kit(student))

@@ -11,15 +11,15 @@ from dataclasses import replace
 from typing import List, Set, Tuple
 
 from conclave.common.failure import GraderError
-from conclave.course import (deadline_steps, discover, frozen_tests, syllabus,
-                             tasks)
+from conclave.course import (deadline_steps, discover, frozen_tests,
+                             step_points, syllabus, tasks)
 from conclave.course.course_file import Assignment, BadCourse, CourseFile
 from conclave.course.course_keys import LateKeys, keys_of
 from conclave.course.spec import Test
 
 from ..common.notice import notice
 from ..common.trouble import Trouble
-from . import owner, pending, store
+from . import owner, pending, step_rule, store
 
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
 
@@ -92,6 +92,9 @@ def _ungraded_parts(graded: store.Graded, plan: CourseFile, section: Assignment
     """The kit's parts that the section has gained since grading, as a whole or
     by ending at a later step."""
     plan = plan.selecting(section)
+    graded_kit = step_rule.kit_of(graded)
+    if section.through and not step_points.is_in_kit(graded_kit):
+        plan = replace(plan, kit=graded_kit)  # Its checks gave no points.
     digest = syllabus.digest(plan, [section.name])[:8]
     parts = {test["part"] for _, test in graded.tests() if "part" in test}
     if not parts or str(graded.meta.get("options")).endswith(digest):

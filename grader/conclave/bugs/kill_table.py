@@ -155,7 +155,8 @@ def score_of(trials: Sequence[Trial], results: Sequence[TestResult],
     for trial in trials:  # what is needed comes first
         lab = trial.name.split("/")[0]
         needed = [outcomes.get(f"{lab}/{name}") for name in trial.spec.needs]
-        if any(outcome and outcome.has_failed for outcome in needed):
+        if any(outcome and outcome.has_failed and not outcome.paid_earlier
+               for outcome in needed):
             outcomes[trial.name] = outcomes[trial.name]._replace(
                 status=FAILED, held=False, earned=0, violated="", safety=trial.spec.safety)
     return scoring.score(outcomes.values(), safety_percent)

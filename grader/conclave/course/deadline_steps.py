@@ -1,8 +1,8 @@
 """The steps that a deadline assigns, with their questions and their hours.
 
 The course key `through` ends a deadline at a step. syllabus.py then grades the
-tests of the steps up to that one. It turns the later public tests into checks
-without points, so that students can still do the remaining steps.
+tests and checks of the steps up to that one. It turns the later public tests
+into checks without points, so that students can still do the remaining steps.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ import pathlib
 from typing import (Dict, Iterable, List, Mapping, Optional, Sequence, Set,
                     Tuple)
 
-from . import kit, releases
+from . import kit, releases, step_points
 from .spec import Lab, Test, kit_order
 
 # What kits said of themselves before each had a number of its own.
@@ -58,11 +58,15 @@ class OlderTests:
         points = self._points(number, lab)
         if not points:
             return list(tests)
+        if step_points.is_in_kit(number):
+            checks = self._lines(number, "checks").get(lab.name, {})
+            points = {**dict.fromkeys(checks, 1), **points}
         # A test that replaced several older ones was no prerequisite then.
         merged = set(self._successors.get(lab.name, {}).values())
         older = []
         for test in tests:
-            is_kept = test.hidden or test.from_course or not test.graded
+            is_kept = test.hidden or test.from_course or test.paid_earlier \
+                or not test.graded
             if is_kept or test.name in points:
                 older.append(
                     dataclasses.replace(

@@ -21,13 +21,15 @@ def percents(courses: Sequence[Course], chosen: Sequence[Course]
              for course in chosen}
     return {course.lab.name: course.lab.safety_percent for course in courses
             if all(test.name in names.get(course.lab.name, ())
-                   for test in course.tests if test.points)}
+                   for test in course.tests
+                   if test.points or test.paid_earlier)}
 
 
 def tests_of(course: Course) -> Sequence[Test]:
     """The safety tests that count."""
     return [test for test in course.tests
-            if course.lab.safety_percent and test.safety and test.points]
+            if course.lab.safety_percent and test.safety
+            and (test.points or test.paid_earlier)]
 
 
 def rules_of(lab: Lab) -> Sequence[str]:

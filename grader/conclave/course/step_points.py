@@ -1,0 +1,47 @@
+"""The points of a section with `through`.
+
+The tests of its steps keep their points, and each check gets one unless it is
+advice. Steps that an earlier deadline assigned give no points again, but their
+safety tests still decide the share for safety. syllabus.py applies this rule.
+"""
+
+from __future__ import annotations
+
+import pathlib
+from dataclasses import replace
+from typing import Optional
+
+from . import tasks
+from .discover import Course
+from .spec import SIM, STEP_POINTS_SINCE, Test, kit_order
+
+
+def is_in_kit(version: Optional[str]) -> bool:
+    """Whether a kit has the rule. None is this kit."""
+    return not version or \
+        kit_order(version)[:2] >= kit_order(STEP_POINTS_SINCE)
+
+
+def with_counted_checks(directory: pathlib.Path, course: Course) -> Course:
+    """The lab in `directory`, with the checks that can count as tests."""
+    tests, checks = [], []
+    for test in (*course.tests, *course.lab.checks):
+        task = tasks.step_of(directory, test)
+        if not (test.graded or test.advisory or task is None or task.optional):
+            tests.append(replace(test, graded=True, points=1))
+        elif course.find(test.name):
+            tests.append(test)
+        else:
+            checks.append(test)
+    return Course(replace(course.lab, checks=tuple(checks)), tuple(tests))
+
+
+def as_check(test: Test) -> Test:
+    """A test that runs only in its step's check."""
+    return replace(test, graded=False, points=0, safety=False, own_labs=False,
+                   worlds=(SIM,), paid_earlier=False)
+
+
+def for_safety_only(test: Test) -> Test:
+    """A safety test whose points an earlier deadline has given."""
+    return replace(test, points=0, paid_earlier=True, worlds=(SIM,))
