@@ -17,10 +17,6 @@ from packing.course import by_deadline
 from paths import ROOT
 
 SLOW = 25
-# The model passes these steps' graded tests before it has the steps. Only
-# their checks without points fail, so ending before such a step is free.
-PASS_EARLY = ("rpc/4c", "replication/6d", "replication/6e", "persistence/7b",
-              "persistence/10a", "kv/4b", "kv/8")
 WARM_UP = "[lab rpc]\nparts = warmup\npoints = warmup: 20\n"
 TEST = '''from conclave import test
 
@@ -109,7 +105,6 @@ class GeneratedDeadlines(unittest.TestCase):
                 graded = [step for step in steps if step.code and any(
                     test.points and not test.hidden for test
                     in tasks.tests_of(directory, step, course.tests))]
-                graded = [step for step in graded if step.id not in PASS_EARLY]
                 most = sum(course.points().values())
                 with self.subTest(steps[-1].id):
                     self.assertEqual(

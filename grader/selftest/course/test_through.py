@@ -1,19 +1,26 @@
 """The course key `through`: its tests, its assignment, and its errors."""
 
+import json
 import random
 import re
 import unittest
 from dataclasses import replace
+from unittest import mock
 
 import generated_courses as generated
+from conclave.command import options
 from conclave.common.failure import GraderError
 from conclave.course import (course_file, deadline_steps, discover,
-                             frozen_tests, official, syllabus)
+                             frozen_tests, official, releases, safety, scoring,
+                             step_points, syllabus)
 from conclave.course.course_file import BadCourse
+from conclave.course.course_keys import AUTOGRADERS
 from conclave.course.discover import Course
+from conclave.course.older_tests import OlderTests
 from full_run import IS_FULL
 from generated_courses import FIRST_ROUND, FOLDERS, labels, plan_of
-from packing import _assigned_steps
+from packing import _assigned_steps, autograders
+from packing import course as packing_course
 from paths import ROOT
 
 SLOW = 5
@@ -37,35 +44,81 @@ def names(tests):
     return [test.name for test in tests]
 
 
+def paid(course):
+    return {test.name: test.points for test in course.tests
+            if not test.paid_earlier}
+
+
+def expected_points(lab, whole, start, end):
+    """The points of a deadline whose new steps are labels()[start:end], and
+    the names of its safety tests."""
+    points, safety = {}, set()
+    for test in (*whole.tests, *whole.lab.checks):
+        position = generated.position_of(lab, test)
+        if position < end and not test.advisory:
+            if position >= start:
+                points[test.name] = test.points if test.graded else 1
+            if test.safety:
+                safety.add(test.name)
+    return points, safety
+
+
 class GeneratedCourses(unittest.TestCase):
     def courses(self):
         for seed in range(40 if IS_FULL else 3):
             chosen = generated.deadlines(random.Random(seed))
             yield chosen, plan_of(generated.text_of(chosen))
 
-    def test_a_deadline_grades_the_tests_of_its_steps(self):
+    def test_a_deadline_pays_for_the_tests_and_checks_of_its_new_steps(self):
         for chosen, plan in self.courses():
-            for lab, title, label, _ in chosen:
-                whole = LABS[list(FOLDERS).index(lab)]
-                due, later = [], []
-                for test in whole.tests:
-                    is_due = generated.position_of(lab, test) <= \
-                        labels(lab).index(label)
-                    (due if is_due else later).append(test)
-                course = graded(plan.selecting(plan.sections[title]), lab)
-                self.assertEqual(
-                    [(test.name, test.points, test.safety) for test in due],
-                    [(test.name, test.points, test.safety)
-                     for test in course.tests], (lab, label))
-                self.assertCountEqual(
-                    names(course.lab.with_checks(())),
-                    names(whole.lab.checks) + [
-                        test.name for test in later
-                        if not test.hidden and "sim" in test.worlds])
-                self.assertFalse(any(check.points or check.safety
-                                     for check in course.lab.checks))
-                if title == plan.labs[lab].title:
-                    self.assertEqual(graded(plan, lab).tests, course.tests)
+            for lab, whole in zip(FOLDERS, LABS):
+                start, total = 0, {}
+                for deadline in (own for own in chosen if own.lab == lab):
+                    end = labels(lab).index(deadline.label) + 1
+                    points, safety = expected_points(lab, whole, start, end)
+                    course = graded(
+                        plan.selecting(plan.sections[deadline.title]), lab)
+                    self.assertEqual(paid(course), points, deadline)
+                    self.assertEqual(
+                        {test.name for test in course.tests if test.safety},
+                        safety, deadline)
+                    self.assert_no_step_loses_its_check(course, whole)
+                    start = end
+                    total.update(points)
+                self.assertEqual(paid(graded(plan, lab)), total)
+                self.assert_no_step_loses_its_check(graded(plan, lab), whole)
+
+    def assert_no_step_loses_its_check(self, course, whole):
+        def public(tests):
+            return [test.name for test in tests
+                    if not test.hidden and "sim" in test.worlds]
+
+        self.assertCountEqual(public(course.lab.with_checks(course.tests)),
+                              public(whole.lab.with_checks(whole.tests)))
+        self.assertFalse(any(check.points for check in course.lab.checks))
+
+    def test_a_later_deadline_never_changes_an_earlier_one(self):
+        for chosen, plan in self.courses():
+            for count, deadline in enumerate(chosen, 1):
+                shorter = plan_of(generated.text_of(chosen[:count]))
+                plans = [whole.selecting(whole.sections[deadline.title])
+                         for whole in (plan, shorter)]
+                self.assertEqual(*(graded(own, deadline.lab) for own in plans))
+                self.assertEqual(*(syllabus.digest(own, [deadline.lab])
+                                   for own in plans))
+
+    def test_an_autograder_of_a_later_deadline_has_the_same_points(self):
+        for chosen, plan in self.courses():
+            for lab, title, _, _ in chosen:
+                selected = plan.selecting(plan.sections[title])
+                packed = plan_of(course_file.text_for(AUTOGRADERS, selected))
+                settings = json.loads(autograders._settings(autograders.Asked(
+                    labs=[lab], courses=LABS, minutes=10, secret=None,
+                    plan=selected), 10).content)
+                packed, _ = packed.select(
+                    options.parse(settings.get("words", [])).deadline)
+                self.assertEqual(paid(graded(packed, lab)),
+                                 paid(graded(selected, lab)))
 
     def test_the_assignment_numbers_the_steps_of_each_deadline(self):
         for chosen, plan in self.courses():
@@ -150,10 +203,42 @@ class OtherKeys(unittest.TestCase):
     def test_parts_drop_and_points_apply_to_the_assigned_tests(self):
         course = self.section("through = 8e\nparts = A B\ndrop = commits\n"
                               "points = B: 100")
-        self.assertEqual(course.points(), {"A": 22, "B": 100, "hidden": 5})
+        whole = self.section("through = 8e")
+        self.assertEqual(course.points(), {"A": whole.points()["A"], "B": 100,
+                                           "hidden": 5})
         self.assertFalse({"commits", "swarm"} & set(
             names(course.lab.with_checks(course.tests))))
         self.assertIn("pipelines", names(course.lab.checks))
+
+    def test_drop_and_points_apply_to_checks(self):
+        first, second, *_ = [
+            test.name for test in self.section("through = 8e").tests
+            if test.name in names(LABS[2].lab.checks)]
+        course = self.section(f"through = 8e\npoints = {first}: 7\n"
+                              f"drop = {second} confirmed_at_once")
+        self.assertEqual(course.find(first).points, 7)
+        self.assertFalse({second, "confirmed_at_once"} & set(
+            names(course.lab.with_checks(course.tests))))
+
+    def test_checks_give_no_points_without_the_key_or_with_an_older_kit(self):
+        self.assertEqual(paid(self.section("due = 2027-01-01")), paid(LABS[2]))
+        self.addCleanup(discover.load_all, ROOT / "labs", ["kv"])
+        plan = replace(SIX_WEEKS, kit="1.12")
+        totals = [sum(course.points().values()) for course
+                  in packing_course.by_deadline(ROOT, plan, discover.load_all(
+                      ROOT / "labs", ["kv"])).values()]
+        self.assertEqual(totals, [27, 110, 95, 29, 14])
+
+    def test_a_later_release_keeps_the_points_of_a_pinned_kits_checks(self):
+        course = self.section("through = 8e")
+        known = releases.read(ROOT / "handout/older", "1.12", "checks")
+        check = next(test for test in course.tests
+                     if f"replication/{test.name}" in known)
+        pinned = OlderTests(ROOT, "1.12")
+        self.assertEqual(pinned.asked(course.lab, [check]), [])
+        with mock.patch.object(step_points, "STEP_POINTS_SINCE", "1.12"):
+            kept, = pinned.asked(course.lab, [check])
+        self.assertEqual(kept.points, 1)
 
     def test_an_added_test_follows_its_step_or_its_part(self):
         lab = LABS[2]
@@ -184,7 +269,62 @@ class OtherKeys(unittest.TestCase):
                 ("replication", "through = replication/8", "order: 1a, 1b"),
                 ("replication", "through = kv/1b", "not a step of lab repl"),
                 ("replication", "through = 10e", "10e is optional"),
-                ("kv", "through = 1a", "no test up to step kv/1a gives"),
+                ("rpc", "through = 0a", "no test up to step rpc/0a gives"),
+                ("replication", "through = 8e\npoints = confirmed_at_once: 1",
+                 "'confirmed_at_once' matches no test"),
                 ("kv", "through = 1b\npoints = D: 9", "'D' matches no test")):
             with self.assertRaisesRegex(BadCourse, rf"\[lab {lab}\].*{text}"):
                 self.section(keys, lab)
+
+
+class Chapters(unittest.TestCase):
+    def second(self, keys="through = 10c", first="through = 8e"):
+        plan = plan_of(f"[lab replication]\ndue = 2027-02-01\n{first}\n"
+                       f"[lab replication.b]\ndue = 2027-03-01\n{keys}\n")
+        return by_deadline(plan, "replication")["replication.b"]
+
+    def score(self, course, failed):
+        return scoring.score([scoring.outcome_of({
+            "name": test.name, "max_score": test.points, "score": 0,
+            "safety": test.safety, "paid_earlier": test.paid_earlier,
+            "status": "failed" if test.name == failed else "passed"})
+            for test in course.tests], course.lab.safety_percent)
+
+    def test_an_earlier_test_costs_at_most_the_share_for_safety(self):
+        course = self.second()
+        most = sum(course.points().values())
+        self.assertEqual(self.score(course, "figure_8").score,
+                         most * 85 // 100)
+        self.assertEqual(self.score(course, "commits").score, most)
+        self.assertIn("figure_8", names(safety.tests_of(course)))
+
+    def test_the_share_needs_the_earlier_safety_tests_to_run(self):
+        course = self.second()
+        new = Course(course.lab, tuple(test for test in course.tests
+                                       if test.points))
+        self.assertEqual(safety.percents([course], [new]), {})
+
+    def test_an_earlier_deadline_may_use_parts(self):
+        self.assertNotIn("overlapping_requests", paid(self.second(
+            first="through = 10c\nparts = B", keys="through = replication/11")))
+        self.assertNotIn("A", self.second(first="parts = A").points())
+
+    def test_a_deadline_without_a_new_step_grades_its_steps_again(self):
+        self.assertEqual(paid(self.second("through = 8e")),
+                         paid(graded(SIX_WEEKS, "replication")))
+
+    def test_points_divides_a_part_among_its_new_tests(self):
+        course = self.second("through = 10c\npoints = B: 50, swarm: 9")
+        self.assertEqual(course.points()["B"], 50)
+        self.assertEqual(course.find("swarm").points, 9)
+        self.assertEqual(course.find("figure_8").points, 0)
+
+    def test_a_deadline_without_the_key_has_the_whole_labs_points(self):
+        self.assertEqual(paid(self.second("")), paid(LABS[2]))
+
+    def test_the_earlier_deadline_is_part_of_the_digest(self):
+        plans = [plan_of(f"[lab kv]\ndue = 2027-02-01\nthrough = {label}\n"
+                         "[lab kv.b]\ndue = 2027-03-01\nthrough = 6\n")
+                 for label in ("1b", "2e")]
+        self.assertNotEqual(*(syllabus.digest(plan.select(["kv.b"])[0])
+                              for plan in plans))

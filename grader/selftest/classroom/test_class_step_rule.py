@@ -1,0 +1,76 @@
+"""Class grading with results from before the steps' checks gave points."""
+
+import os
+from unittest import mock
+
+from class_results import Results, one_lab, one_test
+from conclave.course import course_file, scoring, syllabus
+from paths import ROOT
+
+COURSE = """[course]
+zone = UTC
+{}
+[lab rpc.first]
+due = 2027-01-10
+through = 2d
+[lab rpc]
+due = 2027-01-20
+through = 8a
+"""
+
+
+class StepRule(Results):
+    def course(self, keys=""):
+        path = self.write("course.ini", COURSE.format(keys))
+        patch = mock.patch.dict(os.environ, CONCLAVE_COURSE=str(path))
+        patch.start()
+        self.addCleanup(patch.stop)
+        return course_file.find(ROOT).select(["rpc"])[0]
+
+    def grade(self, student, kit, package=None):
+        """Stores a result as that kit writes it, without a pinned kit."""
+        digest = syllabus.digest(self.course(f"kit = {kit}"), ["rpc"])
+        folder = self.put(
+            student, [one_lab("rpc", [one_test("rpc/a", 4, 4)])],
+            kit=f"{kit}+1234", options=f"rpc, world sim, course file {digest[:8]}")
+        (folder / "submission/KIT").write_text(f"kit {package or kit}\n")
+
+    def said(self, keys=""):
+        self.course(keys)
+        return " ".join(self.report().split())
+
+    def test_old_results_keep_their_grades_and_say_how_to_keep_them(self):
+        self.grade("ada", "1.12")
+        self.assertIn("set kit = 1.12", self.said())
+        self.assertNotIn("set kit = 1.12", self.said("kit = 1.12"))
+        for keys in "", "kit = 1.12":
+            self.assertNotIn("class again", self.said(keys))
+            self.assertEqual(self.finals(), {"ada": 4})
+        self.assertIn("class again", self.said("kit = 1.11"))
+
+    def test_a_class_with_both_kinds_of_result_gets_a_warning(self):
+        self.grade("ada", "1.12")
+        self.grade("bob", "1.13")
+        self.assertIn("but ada still had the earlier ones", self.said())
+
+    def test_a_student_whose_package_lacks_the_rule_is_named(self):
+        self.grade("ada", "1.13", package="1.12")
+        self.grade("bob", "1.13")
+        self.assertIn("but ada submitted from a package", self.said())
+
+
+class EarlierSafetyTests(Results):
+    def test_an_override_waives_a_safety_test_of_an_earlier_deadline(self):
+        lab = one_lab("rpc", [
+            one_test("rpc/new", 20, 20, own=False),
+            one_test("rpc/old", 0, 0, "failed", own=False, safety=True,
+                     paid_earlier=True)])
+        self.put("ada", [scoring.scored({**lab, "safety": {"percent": 15}},
+                                        lab["tests"])])
+        self.assertEqual(self.finals(), {"ada": 17})
+        for student, key, final in (("ada", {"test": "rpc/new", "score": 10}, 8),
+                                    ("ada", {"test": "rpc/old", "score": 0}, 20),
+                                    ("*", {"test": "rpc/old", "worth": 0}, 20)):
+            self.write("overrides.json",
+                       [{"student": student, "reason": "A test", **key}])
+            self.assertEqual(self.finals(), {"ada": final}, key)
