@@ -21,6 +21,7 @@ from conclave.course.course_file import Assignment, CourseFile
 from .tracked import Trouble
 
 _NEVER_DAYS = 3650  # A policy that allows more late days never closes a lab.
+_CATCH_UP_DAYS = 4  # for a student who needs an earlier lab's solution
 
 
 def _last_deadline(plan: CourseFile, section: Assignment
@@ -81,6 +82,29 @@ def why_open(plan: CourseFile, lab: str) -> str:
     if when < datetime.datetime.now(when.tzinfo):
         return ""
     return f"lab {lab} accepts work until {when:%Y-%m-%d %H:%M %Z}"
+
+
+def catch_up_notes(plan: CourseFile, section: Assignment,
+                   below: Sequence[str]) -> List[str]:
+    """A note for each lab in `below` whose solution can be handed out only
+    shortly before a deadline that builds on it, or even after it."""
+    due, notes = plan.deadline(section), []
+    for lab in below:
+        try:
+            closed = None if lab in plan.handed_out else closes(plan, lab)
+        except trouble.Trouble:  # why_open() reports it.
+            continue
+        if due is None or closed is None:
+            continue
+        days = (due - closed) // lateness.DAY
+        if days < _CATCH_UP_DAYS:
+            when = "less than a day before" if days == 0 else \
+                "after" if days < 0 else \
+                f"only {days} day{'' if days == 1 else 's'} before"
+            notes.append(
+                f"lab {lab} closes {when} this deadline; a student who needs "
+                f"its solution should have {_CATCH_UP_DAYS} days to catch up")
+    return notes
 
 
 def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> List[str]:

@@ -63,6 +63,27 @@ class Calendar(WithCalendar):
         self.assertEqual(list(dict.fromkeys(step.lab for step in steps)),
                          ["rpc", "register", "election"])
 
+    def test_a_short_time_to_catch_up_is_noted(self):
+        def notes(day, keys=""):
+            plan = self.plan(
+                f"[course]\nzone = Europe/Berlin\n{keys}\n[late]\n"
+                "closed_after_days = 2\n[lab rpc]\ndue = 2027-03-23\n"
+                f"[lab election]\ndue = 2027-03-{day}\n")
+            return " ".join(publishing.catch_up_notes(
+                plan, plan.labs["election"], ["rpc"]))
+
+        self.assertEqual(notes(29), "")  # The clocks change on March 28.
+        self.assertIn("rpc closes only 3 days before", notes(28))
+        self.assertIn("rpc closes after", notes(24))
+        self.assertEqual(notes(28, "supply = rpc: released"), "")
+
+    def test_the_shipped_plans_leave_time_to_catch_up(self):
+        for path in (ROOT / "docs/courses").glob("*.ini"):
+            plan = course_file.read(path, ROOT)
+            for at, section in enumerate(plan.sections.values()):
+                self.assertEqual(publishing.catch_up_notes(
+                    plan, section, list(plan.labs)[:at]), [], path)
+
     def test_a_lab_closes_when_the_last_student_can_earn_nothing(self):
         rng = random.Random(2)
         for _ in range(100):
