@@ -28,7 +28,12 @@ def differences(first: Result, second: Result, hashes: bool = True
 def _differences(first: Result, second: Result, hashes: bool
                  ) -> Iterator[str]:
     ours, theirs = verdicts(first), verdicts(second)
+    skipped = {(lab["name"], stack) for result in (first, second)
+               for lab in result.get("labs", [])
+               for stack in lab.get("skipped", [])}
     for key in sorted(set(ours) | set(theirs)):
+        if (key[0].partition("/")[0], key[1]) in skipped:
+            continue
         name = key[0] + (" (on the reference)" if key[1] == "reference" else "")
         one, other = ours.get(key), theirs.get(key)
         if one is None or other is None:

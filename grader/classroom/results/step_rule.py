@@ -1,7 +1,7 @@
 """Results and packages from before the steps' checks gave points.
 
 The points of a section with `through` depend on the kit that graded it (see
-conclave/course/step_points.py), so a class must not have results of both kinds.
+conclave/course/step_points.py), so a class must not mix both kinds.
 """
 
 from __future__ import annotations

@@ -74,7 +74,7 @@ class CheckedGrading(Grading):
             return []
         graded = {} if self._only_steps else {
             test.name: test for test in lab.counted.tests}
-        stacks = [run.stack for run in lab.runs]
+        stacks = [*(run.stack for run in lab.runs), *lab.skipped]
         for tests in self._by_step(course):
             remaining = []
             for test in tests:

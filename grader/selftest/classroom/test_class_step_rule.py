@@ -32,7 +32,8 @@ class StepRule(Results):
         digest = syllabus.digest(self.course(f"kit = {kit}"), ["rpc"])
         folder = self.put(
             student, [one_lab("rpc", [one_test("rpc/a", 4, 4)])],
-            kit=f"{kit}+1234", options=f"rpc, world sim, course file {digest[:8]}")
+            kit=f"{kit}+1234",
+            options=f"rpc, world sim, course file {digest[:8]}")
         (folder / "submission/KIT").write_text(f"kit {package or kit}\n")
 
     def said(self, keys=""):
@@ -68,9 +69,10 @@ class EarlierSafetyTests(Results):
         self.put("ada", [scoring.scored({**lab, "safety": {"percent": 15}},
                                         lab["tests"])])
         self.assertEqual(self.finals(), {"ada": 17})
-        for student, key, final in (("ada", {"test": "rpc/new", "score": 10}, 8),
-                                    ("ada", {"test": "rpc/old", "score": 0}, 20),
-                                    ("*", {"test": "rpc/old", "worth": 0}, 20)):
+        for student, key, final in (
+                ("ada", {"test": "rpc/new", "score": 10}, 8),
+                ("ada", {"test": "rpc/old", "score": 0}, 20),
+                ("*", {"test": "rpc/old", "worth": 0}, 20)):
             self.write("overrides.json",
                        [{"student": student, "reason": "A test", **key}])
             self.assertEqual(self.finals(), {"ada": final}, key)

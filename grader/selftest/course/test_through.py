@@ -306,7 +306,8 @@ class Chapters(unittest.TestCase):
 
     def test_an_earlier_deadline_may_use_parts(self):
         self.assertNotIn("overlapping_requests", paid(self.second(
-            first="through = 10c\nparts = B", keys="through = replication/11")))
+            first="through = 10c\nparts = B",
+            keys="through = replication/11")))
         self.assertNotIn("A", self.second(first="parts = A").points())
 
     def test_a_deadline_without_a_new_step_grades_its_steps_again(self):
