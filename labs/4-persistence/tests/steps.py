@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any, Awaitable, Dict, Optional
 
 from conclave import Cluster, test
@@ -259,15 +260,39 @@ async def any_step_fails(c):
     return f"{tried} faults"
 
 
+async def _with_failed_sync(lead: Leader, n: int, is_full: bool,
+                            work: Awaitable[Any]) -> None:
+    """The n-th sync of `work` fails, or only that sync finds the disk full."""
+    if not is_full:
+        await with_fault(lead, {"fail_at": n}, work)
+        return
+    c = lead.c
+    before = (await c.disk.counts(1)).syncs
+
+    async def fill_and_free() -> None:
+        task = asyncio.ensure_future(work)
+        for syncs, space in (n - 1, {"room": 0}), (n, {"full": ROOM}):
+            while not task.done() and \
+                    (await c.disk.counts(1)).syncs < before + syncs:
+                await c.sleep(STEP_MS)
+            await c.disk.set(1, **space)
+        await c.disk.set(1, sync_us=0)
+        await task
+
+    await with_fault(lead, {"full_at_sync": 1, "sync_us": 2000 * STEP_MS},
+                     fill_and_free())
+
+
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("No failed sync of a large snapshot goes unnoticed", part="B", points=1,
       peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
       worlds=("sim",), rule=DISK, needs="install_in_chunks", safety=True)
 async def large_on_bad_disk(c):
     """The node takes a snapshot of more than a megabyte, and later installs
-    one. In each round, a different sync fails. The test skips the last two
-    syncs, because small snapshots have those too. After the failed sync, any
-    transfer continues, and then the power fails."""
+    one. In each round, a different sync fails, either with an error or because
+    the disk is full for a moment. The test skips the last two syncs, because
+    small snapshots have those too. After the failed sync, any transfer
+    continues, and then the power fails."""
     lead = await begin(c)
     lead.has_no_ops = True
     state = filled_state(1, LARGE)
@@ -275,14 +300,15 @@ async def large_on_bad_disk(c):
         lead.transfer(lead.top + 1, state, LARGE_CHUNKS)))
     await lead.go_on()
     takes = await count_of(lead, "syncs", lead.snapshot())
-    for n in range(1, takes - 1):
-        await lead.go_on()
-        await with_fault(lead, {"fail_at": n}, lead.snapshot())
-        with c.hint(EVERY_SYNC):
-            await lead.restart()
-    for n in range(1, installs - 1):
-        it = lead.transfer(lead.top + 1, state, LARGE_CHUNKS)
-        await with_fault(lead, {"fail_at": n}, until_it_stalls(lead, it))
-        await lead.finish(it)
-        with c.hint(EVERY_SYNC):
-            await lead.restart()
+    for is_full in False, True:
+        for n in range(1, takes - 1):
+            await lead.go_on()
+            await _with_failed_sync(lead, n, is_full, lead.snapshot())
+            with c.hint(EVERY_SYNC):
+                await lead.restart()
+        for n in range(1, installs - 1):
+            it = lead.transfer(lead.top + 1, state, LARGE_CHUNKS)
+            await _with_failed_sync(lead, n, is_full, until_it_stalls(lead, it))
+            await lead.finish(it)
+            with c.hint(EVERY_SYNC):
+                await lead.restart()
