@@ -6,7 +6,8 @@ reach its statement until one fails: graded tests, step checks, hidden tests.
 
 Two files in build/mutants/N-name/ save time. One has the result of each run,
 and is valid until the kit changes. The other has each test's cost and kills;
-it stays, because it decides only the order of the tests.
+it stays, because it decides only the order of the tests. Each deadline has
+its own results, in a subdirectory.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ import io
 import os
 import pathlib
 import resource
+import shutil
 import signal
 import tempfile
 import time
@@ -34,9 +36,10 @@ from conclave.engine.grading import Grading
 from conclave.engine.order import Order
 from conclave.engine.trial import Trial
 from conclave.reports.report import Report
-from conclave.submissions.build import CHECKER
+from conclave.submissions.build import CHECKER, build_word
 from conclave.worlds import sim_process
 
+from .. import deadline_solution
 from .memo import Memo
 from .nodes import BuildError, Nodes
 from .population import Mutant, Population
@@ -73,9 +76,17 @@ class Bench:
         self._directory = root / "labs" / population.folder
         self._population, self._scratch = population, scratch
         kit = inputs.of_kit(root).digest[:16]
+        kept = root / build_word() / "mutants" / population.folder
+        self._order = Memo(kept / "order.jsonl")
+        solution, deadline = root / "solution", population.deadline
+        if deadline:
+            kept /= f"{deadline.through}-{deadline.key}"
+            solution = kept / "solution"
+            shutil.rmtree(solution, ignore_errors=True)
+            deadline_solution.write(root, course, deadline.steps, solution)
         grading = Grading(Order(
             root=root, all_labs=labs, courses=[course],
-            asked=[course.lab.name], folder=root / "solution", flag="",
+            asked=[course.lab.name], folder=solution, flag="",
             reference=True, seed=1, jobs=1, replay=False, stack=None,
             json=None, junit=None, world=SIM, memory_checks=False),
             Report(io.StringIO()), scratch)
@@ -87,12 +98,10 @@ class Bench:
         self._runs = list(_runs_of(grading.trials, quick))
         self._code = {trial.name: self._code_of(trial) for trial in self._runs}
         self._nodes = Nodes(grading.builder, course.lab, population.files)
-        kept = grading.builder.build / "mutants" / population.folder
         results = kept / f"results-{kit}.jsonl"
         for outdated in set(kept.glob("results-*")) - {results}:
             outdated.unlink(missing_ok=True)
         self._results = Memo(results)
-        self._order = Memo(kept / "order.jsonl")
 
     def refresh(self) -> None:
         """Takes over what the workers have found, for the next worker."""
@@ -162,7 +171,9 @@ class Bench:
         result = _run(replace(trial, binary=node))
         if result.status == GRADER_ERROR:
             raise GraderError(f"{trial.name}: {result.observed}")
-        if result.passed:
+        # A test of an earlier deadline can cost only the share for safety.
+        is_free = result.paid_earlier and result.held and not result.violated
+        if result.passed or is_free:
             return "", result.trace_hash
         return f"{result.status}: {result.observed}", ""
 
@@ -220,7 +231,8 @@ def _runs_of(trials: Sequence[Trial], quick: bool) -> Iterator[Trial]:
     for trial in trials:
         if quick and trial.spec.hidden:
             continue
-        trial = replace(trial, brief=True, any_failure=True)
+        trial = replace(trial, brief=True,
+                        any_failure=not trial.spec.paid_earlier)
         yield replace(trial, seeds=min(trial.seeds, _FIRST_SEEDS))
         if quick or trial.seeds <= _FIRST_SEEDS:
             continue

@@ -4,6 +4,10 @@ solution/bugs/N-name/survivors.md:
 
   - NAME `FILE FUNCTION: CHANGE` CLASS: REASON
 
+With --course or --chapter, the solution ends at each deadline's last step, and
+only the tests that can cost points there run. Further explanations then go
+into a file that names the step, such as survivors-2c.md.
+
 The exit status is 1 for an unexplained survivor, an outdated explanation, or a
 mutant without a verdict. An interrupted run resumes until the kit changes.
 """
@@ -16,13 +20,14 @@ import pathlib
 import random
 import sys
 import tempfile
-from typing import Dict, List, Mapping, Sequence, Set, Union
+from typing import Dict, List, Mapping, Sequence, Set, Tuple, Union
 
 from conclave.command import names
 from conclave.command.options import UsageError
 from conclave.common.cpus import usable_cpus
 from conclave.common.failure import GraderError
-from conclave.course import discover, tasks
+from conclave.course import chapters, discover, tasks
+from conclave.course.course_file import BadCourse
 from conclave.course.discover import Course
 from conclave.course.spec import Lab
 from conclave.engine.workers import Task, Workers
@@ -31,7 +36,7 @@ from conclave.submissions.build import build_word
 from skeleton import SkeletonError
 
 from ..c_edits import BadEdit
-from . import summary, survivors
+from . import deadlines, summary, survivors
 from .bench import ERROR, Bench, Outcome, ReferenceFails
 from .population import Mutant, Population, names_at
 
@@ -51,6 +56,12 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("names", nargs="*", metavar="NAME",
                         help="labs, or only some of their steps or tests "
                              "(default: the core labs)")
+    place = parser.add_mutually_exclusive_group()
+    place.add_argument("--course", type=pathlib.Path, metavar="FILE",
+                       help="at each deadline of this course file")
+    last = chapters.stops()[-1].chapter.number
+    place.add_argument("--chapter", type=int, choices=range(1, last + 1),
+                       metavar="N", help=f"at the end of chapter 1 to {last}")
     parser.add_argument("--only", metavar="A,B",
                         help="only these mutants, functions or files")
     parser.add_argument("--since", metavar="COMMIT",
@@ -93,7 +104,7 @@ def _select(root: pathlib.Path, populations: Sequence[Population],
         mutants = [mutant for mutant in mutants if wanted & _labels(mutant)]
     if options.since:
         for population in populations:
-            old = names_at(root, population.folder, options.since)
+            old = names_at(root, population, options.since)
             mutants = [mutant for mutant in mutants if mutant.name not in old]
     if options.sample:  # An edit of the solution keeps the rest of the sample.
         sample = sorted(mutants, key=lambda mutant: random.Random(
@@ -176,29 +187,65 @@ def _run_lab(root: pathlib.Path, labs: Sequence[Lab], course: Course,
         return _grade_all(bench, mutants, options.jobs, report)
 
 
+def _test_ids(courses: Sequence[Course]) -> Set[str]:
+    ids: Set[str] = set()
+    for course in courses:
+        ids.update(discover.test_id(course.lab, test) for test in course.tests)
+    return ids
+
+
+def _targets(root: pathlib.Path, courses: Sequence[Course],
+             options: argparse.Namespace) -> List[Tuple[Course, Population]]:
+    """The tests and the mutants of each chosen lab, or of its deadlines."""
+    with_checks = [Course(course.lab, course.lab.with_checks(course.tests))
+                   for course in courses]
+    chosen = names.choose(with_checks, options.names)[0]
+    for course in chosen:
+        if not any((root / "solution" / course.lab.folder).glob("*.c")):
+            raise UsageError(f"solution/{course.lab.folder} has no C code")
+    if options.course:
+        due = list(deadlines.of_course(root, options.course, courses).values())
+    elif options.chapter:
+        due = [deadline for title, deadline
+               in deadlines.of_chapters(root, courses).items()
+               if title.endswith(f".{options.chapter}")]
+    else:
+        return [(course, Population(root, course.lab.folder))
+                for course in chosen]
+    omitted = _test_ids(with_checks) - _test_ids(chosen)
+    targets = []
+    for deadline in due:
+        lab = deadline.course.lab
+        tests = tuple(test for test in deadline.course.tests
+                      if discover.test_id(lab, test) not in omitted)
+        if tests and any(course.lab.name == lab.name for course in chosen):
+            targets.append((Course(lab, tests),
+                            Population(root, lab.folder, deadline)))
+    if not targets:
+        place = options.course or f"chapter {options.chapter}"
+        raise UsageError(f"{place} does not grade "
+                         f"{', '.join(options.names) or 'a core lab'}")
+    return targets
+
+
 def _run(root: pathlib.Path, options: argparse.Namespace, report: Report
          ) -> int:
-    courses = [Course(course.lab, course.lab.with_checks(course.tests))
-               for course in discover.with_more_tests(
-                   root / "solution" / "hidden",
-                   discover.load_all(root / "labs"), hidden=True)]
-    chosen = names.choose(courses, options.names)[0]
-    populations, explanations = [], []
-    for course in chosen:
-        folder = course.lab.folder
-        if not any((root / "solution" / folder).glob("*.c")):
-            raise UsageError(f"solution/{folder} has no C code")
-        populations.append(Population(root, folder))
-        explanations.append(survivors.read(root, folder))
+    courses = discover.with_more_tests(
+        root / "solution" / "hidden", discover.load_all(root / "labs"),
+        hidden=True)
+    targets = _targets(root, courses, options)
+    populations = [population for _, population in targets]
+    explanations = [survivors.of(root, population)
+                    for population in populations]
     selected = _select(root, populations, options)
     labs = [course.lab for course in courses]
     problems, totals = [], []
-    for course, population, explained in zip(
-            chosen, populations, explanations):
-        mutants = [mutant for mutant in selected
-                   if mutant.folder == population.folder
+    for (course, population), explained in zip(targets, explanations):
+        mutants = [mutant for mutant in population.mutants.values()
+                   if mutant in selected
                    and not (options.unexplained and mutant.name in explained)]
-        heading = (f"{population.folder}: {len(mutants)} of "
+        end = f" through {population.through}" if population.through else ""
+        heading = (f"{population.folder}{end}: {len(mutants)} of "
                    f"{len(population.mutants)} mutants")
         if mutants:
             report.line(heading)
@@ -217,7 +264,8 @@ def _run(root: pathlib.Path, options: argparse.Namespace, report: Report
 def main(root: pathlib.Path, arguments: Sequence[str]) -> int:
     try:
         return _run(root, _parse(arguments), Report(sys.stdout))
-    except (UsageError, GraderError, BadEdit, SkeletonError, OSError) as error:
+    except (UsageError, GraderError, BadCourse, BadEdit, SkeletonError,
+            OSError) as error:
         print(f"mutants: {error}", file=sys.stderr)
         return 2
     except KeyboardInterrupt:

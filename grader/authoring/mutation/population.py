@@ -9,13 +9,14 @@ import hashlib
 import pathlib
 import subprocess
 import tempfile
-from typing import Counter, Dict, NamedTuple, Set, Tuple
+from typing import Counter, Dict, NamedTuple, Optional, Set, Tuple
 
 from conclave.common.c_source import without_comments
 from conclave.common.failure import GraderError
 from skeleton import make_skeleton
 
 from ..partial import Partial
+from .deadlines import Deadline
 from .operators import Change, Source
 
 
@@ -49,22 +50,32 @@ def mutants_in(folder: str, file: str, text: str) -> Dict[str, Mutant]:
 
 
 class Population:
-    """One lab, solved up to its last required step. Raises BadEdit."""
+    """One lab, solved up to its last required step or up to a deadline. A
+    deadline does not grade the mutants that its predecessor already had.
+    Raises BadEdit."""
 
-    def __init__(self, root: pathlib.Path, folder: str):
-        self.folder = folder
+    def __init__(self, root: pathlib.Path, folder: str,
+                 deadline: Optional[Deadline] = None):
+        self.folder, self.deadline = folder, deadline
+        self.through = deadline.through if deadline else ""
         partial = Partial(root / "solution" / folder)
         self.tasks = list(partial.tasks)
+        if deadline:
+            del self.tasks[partial.labels.index(deadline.through) + 1:]
         while self.tasks and self.tasks[-1].optional:
             self.tasks.pop()
         self.files = partial.after(self.tasks[-1].label) if self.tasks \
             else partial.sources
+        self.earlier: Set[str] = set()
+        if deadline and deadline.previous:
+            for file, text in partial.after(deadline.previous).items():
+                self.earlier.update(mutants_in(folder, file, text))
         self.mutants: Dict[str, Mutant] = {}
         for file, text in self.files.items():
             given = mutants_in(folder, file,
                                make_skeleton(partial.sources[file], file))
             for name, mutant in mutants_in(folder, file, text).items():
-                if name not in given:
+                if name not in given and name not in self.earlier:
                     self.mutants[name] = mutant
 
     def diff(self, mutant: Mutant) -> str:
@@ -75,8 +86,10 @@ class Population:
             f"a/{path}", f"b/{path}"))
 
 
-def names_at(root: pathlib.Path, folder: str, commit: str) -> Set[str]:
+def names_at(root: pathlib.Path, population: Population, commit: str
+             ) -> Set[str]:
     """The names of a lab's mutants in a git commit. Raises GraderError."""
+    folder = population.folder
     archive = subprocess.run(
         ["git", "archive", "--", commit,
          f"labs/{folder}", f"solution/{folder}"],
@@ -87,4 +100,9 @@ def names_at(root: pathlib.Path, folder: str, commit: str) -> Set[str]:
     with tempfile.TemporaryDirectory(prefix="cv-mutants-") as copy:
         subprocess.run(["tar", "-xf", "-", "-C", copy], input=archive.stdout,
                        check=True)
-        return set(Population(pathlib.Path(copy), folder).mutants)
+        try:
+            return set(Population(pathlib.Path(copy), folder,
+                                  population.deadline).mutants)
+        except ValueError:
+            raise GraderError(f"in the commit '{commit}', {folder} lacks a "
+                              "step at which a deadline ends") from None

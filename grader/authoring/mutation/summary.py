@@ -37,6 +37,8 @@ def problems(population: Population, explained: Mapping[str, Explanation],
             continue
         verdict, detail = outcomes[name]
         entry = explained.get(name)
+        if entry and entry.is_inherited and verdict != SURVIVED:
+            entry = None
         if verdict == HIDDEN:
             detail = f"only a hidden test catches it: {detail}"
         detail = textwrap.shorten(detail, 190, placeholder=" ...")
@@ -55,8 +57,9 @@ def problems(population: Population, explained: Mapping[str, Explanation],
              errors),
             ("Remove or renew these explanations:", outdated),
             ("Catch these with a public test, or copy them to "
-             f"{survivors.path_of(population.folder)}\nand append "
-             f"CLASS: REASON ({', '.join(survivors.CLASSES)}):", unexplained)):
+             f"{survivors.path_of(population.folder, population.through)}\n"
+             f"and append CLASS: REASON ({', '.join(survivors.CLASSES)}):",
+             unexplained)):
         if rows:
             lines += ["", *heading.split("\n"), *rows]
     return lines

@@ -171,8 +171,8 @@ class Planted(unittest.TestCase):
     def test_every_file_is_a_bug(self):
         strays = [path.name for path in BUGS.rglob("*") if path.is_file()
                   and path.suffix != ".patch"
+                  and not path.match("survivors*.md")
                   and path.name not in ("README.md", "unguarded.md",
-                                        "survivors.md",
                                         "explored.md")]
         strays += [path.name for path in SOLUTION.glob("right/*/*")
                    if not path.with_suffix(".patch").is_file()]

@@ -10,9 +10,9 @@ import tempfile
 import unittest
 
 import generated_courses as generated
+from authoring import deadline_solution
 from conclave.course import deadline_steps, discover, tasks
 from full_run import IS_FULL
-from packing import _deadline_solution
 from packing.course import by_deadline
 from paths import ROOT
 
@@ -82,8 +82,8 @@ class GeneratedDeadlines(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             top = pathlib.Path(directory)
             (top / "course.ini").write_text(text)
-            _deadline_solution.write(ROOT, course, {course.lab.folder: step},
-                                     top / "labs")
+            deadline_solution.write(ROOT, course, {course.lab.folder: step},
+                                    top / "labs")
             subprocess.run(
                 ["grader/grade", "--deadline", title, "--submission",
                  top / "labs", "--hidden", "solution/hidden", "--world=sim",

@@ -118,7 +118,8 @@ class Files(unittest.TestCase):
 
 class Explanations(unittest.TestCase):
     def test_which_outcomes_fail_the_command(self):
-        lab = types.SimpleNamespace(folder="1-a", mutants=mutants())
+        lab = types.SimpleNamespace(folder="1-a", through="",
+                                    mutants=mutants())
         name = min(lab.mutants)
         for verdict, accepted in (
                 (bench.GRADED, [None]), (bench.CHECK, [None]),

@@ -308,7 +308,8 @@ async def large_on_bad_disk(c):
                 await lead.restart()
         for n in range(1, installs - 1):
             it = lead.transfer(lead.top + 1, state, LARGE_CHUNKS)
-            await _with_failed_sync(lead, n, is_full, until_it_stalls(lead, it))
+            await _with_failed_sync(lead, n, is_full,
+                                    until_it_stalls(lead, it))
             await lead.finish(it)
             with c.hint(EVERY_SYNC):
                 await lead.restart()

@@ -6,21 +6,20 @@ import pathlib
 import shutil
 from typing import Dict, List, Mapping
 
-from authoring.c_edits import BadEdit
-from authoring.partial import Partial
 from basics import lab_names
 from conclave.course import deadline_steps
 from conclave.course.course_file import Assignment, CourseFile
 from conclave.course.discover import Course
 from conclave.course.tasks import Task
 
-from .tracked import Trouble
+from .c_edits import BadEdit
+from .partial import Partial
 
 
 def last_steps(root: pathlib.Path, plan: CourseFile, section: Assignment,
                sections: Mapping[str, Course]) -> Dict[str, Task]:
     """By directory, the last step that is due in each unfinished lab that the
-    deadline's node contains. `sections` is from course.by_deadline()."""
+    deadline's node contains. `sections` has the tests by deadline."""
     found = {}
     for name in sections[section.title].lab.stages:
         if name == section.name:
@@ -57,7 +56,7 @@ def _due_by(plan: CourseFile, lab: str, section: Assignment
 def write(root: pathlib.Path, course: Course, steps: Mapping[str, Task],
           into: pathlib.Path) -> None:
     """Writes the labs of a course's node, each up to its step in `steps`.
-    Raises Trouble."""
+    Raises BadEdit."""
     for folder in lab_names.folders_in(root / "solution"):
         if lab_names.name_of(folder) not in course.lab.stages:
             continue
@@ -69,7 +68,7 @@ def write(root: pathlib.Path, course: Course, steps: Mapping[str, Task],
             try:
                 files = Partial(source).after(steps[folder].label)
             except BadEdit as error:
-                raise Trouble(f"the solution of {folder} cannot be cut at "
+                raise BadEdit(f"the solution of {folder} cannot be cut at "
                               f"step {steps[folder].id}: {error}") from None
             for name, text in files.items():
                 (into / folder / name).write_text(text, encoding="utf-8")
