@@ -13,7 +13,8 @@ from unittest import mock
 
 from conclave import test
 from conclave.common.resp import RespError
-from expiring_commands import KEYS, STEP_S, WRITES, ExpiringCommands
+from expiring_commands import (KEYS, STEP_S, WRITES, ExpiringCommands,
+                               longest_ttls)
 from full_run import IS_FULL
 from paths import ROOT
 from sim_world import SOLUTION, holds, make
@@ -22,6 +23,11 @@ SLOW = 12
 SEEDS = range(int(os.environ.get("SEEDS", 10 if IS_FULL else 1)))
 CONFIG = {"heartbeat_ms": 500, "election_min_ms": 1500,
           "election_max_ms": 3000, "rpc_timeout_ms": 400}
+
+# The script of redis-py's Lock.reacquire.
+RENEW_LOCK = """local token = redis.call('get', KEYS[1])
+    if not token or token ~= ARGV[1] then return 0 end
+    redis.call('pexpire', KEYS[1], ARGV[2]) return 1"""
 
 
 async def ask(c, *words):
@@ -108,9 +114,32 @@ async def past_expiries(c):
             await c.jump_wall(leader, 1_000_000)
     longest = "REQ", session, sequence + 1, "SET", KEYS[0], 1, "PX", \
         2 ** 63 - 1000 * (point + 200)
-    await ask(c, *longest)
+    _, first = await ask(c, *longest)
     await c.sleep(200_000)
-    await check_retry(c, longest, b"OK")
+    await check_retry(c, longest, first)
+
+
+@test("A TTL that overflows is refused", points=1, nodes=1, config=CONFIG)
+async def overflowing_ttls(c):
+    """Redis adds it to the present time, in a signed 64-bit integer."""
+    session = await next_version(c)
+    for form in ("SET k v EX {}", "SET k v PX {}", "SETEX k {} v",
+                 "PSETEX k {} v", "GETEX k EX {}", "GETEX k PX {}",
+                 "EXPIRE k {}", "PEXPIRE k {}", "EVAL script 1 k old {}",
+                 f"REQ {session} 1 SET k v EX {{}}"):
+        unit_ms = 1 if "P" in form.replace("EXP", "") or "EVAL" in form \
+            else 1000
+        fits, *overflows = longest_ttls(int(c.now_ms() / 1000), unit_ms)
+        for ttl in overflows if "REQ" in form else (*overflows, fits):
+            await ask(c, "SET", "k", "old")
+            words = [RENEW_LOCK if word == "script" else word
+                     for word in form.format(ttl.decode()).split()]
+            _, reply = await ask(c, *words)
+            _, left_s = await ask(c, "TTL", "k")
+            is_refused = str(reply).startswith("ERR invalid expire time")
+            c.check(is_refused == (left_s == -1) == (ttl != fits),
+                    expected=f"{words} is refused only if it overflows",
+                    observed=f"it returned {reply!r}; the TTL is {left_s}")
 
 
 @test("ERR means that nothing happened", points=1, nodes=1, config=CONFIG)
@@ -144,6 +173,9 @@ class Retries(unittest.TestCase):
             with self.subTest(lab):
                 holds(self, lab, past_expiries, [1])
                 holds(self, lab, generated_retries, SEEDS)
+
+    def test_a_ttl_that_overflows_is_refused(self):
+        holds(self, "kv", overflowing_ttls, [1])
 
     def store_at(self, step, old="", new=""):
         """Builds the solution up to a step, with a change to state.c."""

@@ -16,7 +16,8 @@ import sys
 import unittest
 
 from conclave.course.spec import kit_order
-from expiring_commands import KEYS, STEP_S, ExpiringCommands
+from expiring_commands import (BOUNDARIES, KEYS, STEP_S, ExpiringCommands,
+                               longest_ttls)
 from full_run import only_in_full_run
 from previous_kit import WITH_COURSE_FILES, released_simulator
 from redis_words import VALUES, as_array
@@ -42,7 +43,23 @@ CORRECTIONS = (
                rb"req \d+ \d+ set (?=.* [nx]x\b).* (ex|px)at ",
                rb"-ERR REQ does not take",
                rb"\+OK|\$-1|-NOSESSION|-OLDSEQUENCE", True),
+    Correction("a TTL that overflows with the present time is refused",
+               "1.12", "1.12", rb"(?!req ).* 92233[67]\d+",
+               rb"\+OK|:1|\$2", rb"-ERR invalid expire time", False),
+    Correction("REQ refuses a TTL that overflows before the year 2100",
+               "1.0", "1.12", rb"req .* 92233[67]\d+",
+               rb"\+OK|:1|-ERR REQ", rb"-ERR invalid expire time", False),
 )
+# Every numeric argument. N is a number, S a TTL in seconds, and M one in ms.
+NUMERIC_FORMS = b"""
+set k v ex S | set k v px M | set k v exat N | set k v pxat N | setex k S v
+psetex k M v | getex k ex S | getex k px M | getex k exat N | getex k pxat N
+expire k S | pexpire k M | expireat k N | pexpireat k N | incrby k N
+decrby k N | incrbyfloat k N | getrange k N -1 | getrange k 0 N | cas k N v
+setrange k N v | scan N | scan 0 count N | select N | hello N | req N 1 get k
+req 2 N set k v | copy k other db N | req 1 Q set k v ex S
+req 1 Q psetex k M v | req 1 Q expire k S | req 1 Q incrby k N
+"""
 
 
 def text_step(rng):
@@ -80,6 +97,25 @@ def script(seed):
             requests.append([b"req", b"%d" % session, b"%d" % len(steps),
                              *commands.next_for_session()])
             add("sessions", requests[-1])
+    return steps
+
+
+def boundary_script(form):
+    """Tries each boundary value on a key that was just set."""
+    def add(*words):
+        steps.append(Step("plain", words, as_array(words)))
+
+    steps = []
+    for _ in range(SESSIONS):
+        add(b"session")
+    for at in range(len(BOUNDARIES) + 3):
+        add(b"set", b"k", b"10")
+        now_s = (len(steps) + 1) * STEP_S
+        value = [*BOUNDARIES, *longest_ttls(
+            now_s, 1 if b"M" in form else 1000)][at]
+        numbers = {b"N": value, b"S": value, b"M": value,
+                   b"Q": b"%d" % len(steps)}
+        add(*(numbers.get(word, word) for word in form))
     return steps
 
 
@@ -127,11 +163,10 @@ def corrections_since(kit):
 
 @only_in_full_run
 class ReleasedBehavior(unittest.TestCase):
-    def compare(self, kit, simulators, seed, seen):
-        steps = script(seed)
+    def compare(self, kit, simulators, name, steps, seen):
         old, new = (list(replies(one, steps)) for one in simulators)
         for at, (step, before, after) in enumerate(zip(steps, old, new)):
-            self.assertTrue(after, f"seed {seed}: no reply to {step.words}")
+            self.assertTrue(after, f"{name}: no reply to {step.words}")
             seen["requests were compared"] += 1
             if is_same(step.words, before, after):
                 continue
@@ -141,7 +176,7 @@ class ReleasedBehavior(unittest.TestCase):
                       and re.match(entry.old, before)
                       and re.match(entry.new, after)]
             self.assertTrue(listed, (
-                f"seed {seed}, request {at}: {step.words}\n"
+                f"{name}, request {at}: {step.words}\n"
                 f"kit {kit}: {before!r:.200}\ntoday: {after!r:.200}"))
             seen[listed[0].title] += 1
             if listed[0].ends_run:
@@ -153,7 +188,11 @@ class ReleasedBehavior(unittest.TestCase):
                 simulators = released_simulator(kit), reference(lab="kv")
                 seen = collections.Counter()
                 for seed in range(SEEDS):
-                    self.compare(kit, simulators, seed, seen)
+                    self.compare(kit, simulators, f"seed {seed}",
+                                 script(seed), seen)
+                for form in re.split(rb"[|\n]", NUMERIC_FORMS.strip()):
+                    self.compare(kit, simulators, form,
+                                 boundary_script(form.split()), seen)
                 for title, count in seen.items():
                     print(f"kit {kit}: {count:6}  {title}", file=sys.stderr)
                 for entry in corrections_since(kit):

@@ -7,6 +7,7 @@ from redis_words import NO_TIMES, Commands
 
 WALL_START_S = 1_700_000_000  # of the simulator
 STEP_S = 21
+INT64_MAX = 2 ** 63 - 1
 KEYS = b"{a}x", b"{a}y", b"{a}z"  # in one shard
 
 _TABLE = re.findall(r'^    \{"(\w+)",.*, (true|false),',
@@ -19,6 +20,23 @@ _MORE_FORMS = (
     "getm k", "cas k 0 v", "cas k n v", "session k", "expireat k Ta",
     "pexpireat k Tam", "set k v PXAT Tam", "set k v EXAT Ta",
     "set k v NX PXAT Tam", "set k v XX EXAT Ta", "set k v PX Tm")
+
+
+def around(*limits):
+    return [b"%d" % (limit + step) for limit in limits for step in (-1, 0, 1)]
+
+
+# The limits of the store's integer types, of its sums of times, and of a value.
+BOUNDARIES = around(0, 2 ** 31, -2 ** 31, 2 ** 32, INT64_MAX, -2 ** 63,
+                    2 ** 64 - 2, INT64_MAX // 4, INT64_MAX // 4000,
+                    INT64_MAX // 1000, -INT64_MAX // 1000, 2 ** 19, 2 ** 29)
+
+
+def longest_ttls(now_s, unit_ms):
+    """One that can be added to the present time, and two that cannot."""
+    wall_s = WALL_START_S + now_s
+    return [b"%d" % ((INT64_MAX - 1000 * (wall_s + away_s)) // unit_ms)
+            for away_s in (5, -5, -10 ** 8)]
 
 
 class ExpiringCommands(Commands):

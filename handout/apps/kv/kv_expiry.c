@@ -4,12 +4,11 @@
 #include "kv_expiry.h"
 
 #include "kv_clock.h"
+#include "node.h"
 
 #define INVALID "ERR invalid expire time in '%s' command"
 
-/* Redis refuses a TTL that overflows when it is added to the present time. This
- * uses a fixed time, in 2001, so that a retry is judged like its first attempt. */
-#define MAX_TTL_MS (INT64_MAX - 1000000000000)
+#define YEAR_2100_MS INT64_C(4102444800000) /* since 1970 */
 
 /* How a time is written. */
 struct unit {
@@ -17,9 +16,20 @@ struct unit {
     bool is_point; /* since 1970, not from now on */
 };
 
+/* Redis refuses a TTL that overflows when it is added to the present time. A session
+ * uses a fixed later time, so that a retry is accepted if its first attempt was. */
+static int64_t max_ttl_ms(const struct kv_ask *ask)
+{
+    int64_t start_ms = node_wall_us() / 1000;
+
+    if (ask->session > 0 && start_ms < YEAR_2100_MS)
+        start_ms = YEAR_2100_MS;
+    return start_ms > 0 ? INT64_MAX - start_ms : INT64_MAX;
+}
+
 /* A number of units. What is not after now is past. */
-static const char *read_time(struct bytes word, struct unit unit,
-                             struct kv_expiry *expiry)
+static const char *read_time(const struct kv_ask *ask, struct bytes word,
+                             struct unit unit, struct kv_expiry *expiry)
 {
     int64_t count;
 
@@ -28,7 +38,7 @@ static const char *read_time(struct bytes word, struct unit unit,
     if (count > INT64_MAX / unit.ms || count < INT64_MIN / unit.ms)
         return INVALID;
     int64_t left_ms = count * unit.ms;
-    if (!unit.is_point && left_ms > MAX_TTL_MS)
+    if (!unit.is_point && left_ms > max_ttl_ms(ask))
         return INVALID;
     if (unit.is_point) {
         /* This call comes first, because it may set the state's time. */
@@ -56,6 +66,13 @@ struct kv_command *kv_add_expiry(struct kv_ask *ask, struct kv_list *list,
 bool kv_expiry_read(struct bytes unit, struct bytes time,
                     struct kv_expiry *expiry, const char **wrong)
 {
+    return kv_expiry_read_for(&(struct kv_ask){0}, unit, time, expiry, wrong);
+}
+
+bool kv_expiry_read_for(const struct kv_ask *ask, struct bytes unit,
+                        struct bytes time, struct kv_expiry *expiry,
+                        const char **wrong)
+{
     static const struct {
         const char *name;
         struct unit unit;
@@ -68,7 +85,7 @@ bool kv_expiry_read(struct bytes unit, struct bytes time,
         int64_t count;
         if (!word_is(unit, units[i].name))
             continue;
-        *wrong = read_time(time, units[i].unit, expiry);
+        *wrong = read_time(ask, time, units[i].unit, expiry);
         if (!*wrong && word_to_int(time, &count) == OK && count <= 0)
             *wrong = INVALID; /* EXPIRE takes these, and removes the key */
         return true;
@@ -118,7 +135,7 @@ const char *kv_expire_read(struct kv_ask *ask, struct kv_list *list)
     const char *wrong = read_conditions(ask, &conditions);
 
     if (!wrong)
-        wrong = read_time(ask->argv[2], unit, &expiry);
+        wrong = read_time(ask, ask->argv[2], unit, &expiry);
     if (!wrong)
         kv_add_expiry(ask, list, &expiry)->amount = conditions;
     return wrong;

@@ -23,6 +23,11 @@ struct kv_expiry {
 bool kv_expiry_read(struct bytes unit, struct bytes time,
                     struct kv_expiry *expiry, const char **wrong);
 
+/* The same for a request that may belong to a session. */
+bool kv_expiry_read_for(const struct kv_ask *ask, struct bytes unit,
+                        struct bytes time, struct kv_expiry *expiry,
+                        const char **wrong);
+
 /* Gives a request's key a new time, or removes it if that is over. */
 struct kv_command *kv_add_expiry(struct kv_ask *ask, struct kv_list *list,
                                  const struct kv_expiry *expiry);

@@ -228,6 +228,18 @@ static void await_deed(struct call *call, struct client_request *request)
 
 /* ---- The words ---------------------------------------------------------------- */
 
+/* Whether the SET or PEXPIRE in the script would accept its time. */
+static bool has_valid_time(const struct call *call)
+{
+    struct kv_expiry expiry;
+    const char *wrong;
+
+    if (call->ms <= 0)
+        return !sets_keys(call);
+    kv_expiry_read(bytes_text("PX"), call->args[1], &expiry, &wrong);
+    return !wrong;
+}
+
 /* EVAL text count key ... word ..., or EVALSHA digest ... */
 static void evaluate(struct client_request *request)
 {
@@ -258,9 +270,10 @@ static void evaluate(struct client_request *request)
             (has_time && word_to_int(call.args[1], &call.ms) != OK))
             resp_error(request->reply, "ERR this script takes a key, a token%s",
                        has_time ? " and a time in milliseconds" : "");
-        else if (sets_keys(&call) && call.ms <= 0)
+        else if (!has_valid_time(&call))
             resp_error(request->reply,
-                       "ERR invalid expire time in 'set' command");
+                       "ERR invalid expire time in '%s' command",
+                       sets_keys(&call) ? "set" : "pexpire");
         else
             await_deed(&call, request);
     }

@@ -109,7 +109,8 @@ static const char *read_set_options(struct kv_ask *ask, int from,
                  to->unit.len == 0)
             to->has_no_time = true;
         else if (!has_other && i + 1 < ask->argc &&
-                 kv_expiry_read(word, ask->argv[i + 1], &to->expiry, &wrong))
+                 kv_expiry_read_for(ask, word, ask->argv[i + 1], &to->expiry,
+                                    &wrong))
             to->unit = word, i++;
         else
             return SYNTAX;
@@ -198,7 +199,7 @@ static const char *read_setex(struct kv_ask *ask, struct kv_list *list)
     struct kv_expiry expiry;
     const char *wrong;
 
-    kv_expiry_read(bytes_text(unit), ask->argv[2], &expiry, &wrong);
+    kv_expiry_read_for(ask, bytes_text(unit), ask->argv[2], &expiry, &wrong);
     if (!wrong)
         add_value(ask, list, KV_SET, ask->argv + 1, ask->argv[3])
             ->expires_in_ms = expiry.in_ms;
