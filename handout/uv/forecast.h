@@ -5,6 +5,8 @@
  * No variable is the election timer of every design, so a copy of the process lets
  * its timers run out. The copy has no descriptors, cannot open any, dumps no core,
  * and dies with the node or after a short time. The node never waits for it.
+ * Until the copy first runs, it shares the node's descriptors, so the demo kills it
+ * before it restarts the node.
  */
 #ifndef CONCLAVE_UV_FORECAST_H
 #define CONCLAVE_UV_FORECAST_H

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import mmap
+import os
 import pathlib
+import tempfile
 from typing import Optional
 
 MOST_SLOW = 10
@@ -80,3 +82,21 @@ class Pace:
     def client_bytes(self, node: int) -> int:
         """How many the node has received, in all its incarnations."""
         return self._report(node, _CLIENT_BYTES)
+
+    def remove_file(self) -> None:
+        if self.path:
+            self.path.unlink(missing_ok=True)
+
+
+def create_pace(directory: pathlib.Path) -> Pace:
+    """A new clock, whose file is in the directory if it can be mapped there.
+    The shared directories of some containers refuse a shared mapping."""
+    (directory / "pace").unlink(missing_ok=True)
+    try:
+        return Pace(directory / "pace")
+    except OSError:
+        (directory / "pace").unlink(missing_ok=True)
+    in_memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
+    descriptor, name = tempfile.mkstemp(prefix="cv-pace-", dir=in_memory)
+    os.close(descriptor)
+    return Pace(pathlib.Path(name))

@@ -123,6 +123,17 @@ def look_up(pid: int) -> Optional[ProcessInfo]:
         return None
 
 
+def group_is_running(leader: int) -> bool:
+    """Whether a process of a session leader's group has not exited yet."""
+    try:
+        os.killpg(leader, 0)
+        pids = [int(name) for name in os.listdir(_PROC) if name.isdigit()]
+    except OSError:
+        return False
+    return any(info and info.session == leader and info.state != "Z"
+               for info in map(look_up, pids))
+
+
 def _children() -> Dict[int, ProcessInfo]:
     """This process's children, orphans that it adopted among them."""
     found: Dict[int, ProcessInfo] = {}

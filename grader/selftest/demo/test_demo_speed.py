@@ -3,6 +3,7 @@
 import pathlib
 import re
 import shutil
+import subprocess
 import tempfile
 import time
 import unittest
@@ -31,6 +32,45 @@ HARMFUL_TIMERS = {
         if (!members_may_lead()) {""",
 }
 
+# A machine on which a forked process never gets a CPU, and whose file system
+# refuses a shared mapping in the demo's data directory.
+AWKWARD_MACHINE = r"""
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+static void starve(void)
+{
+    if (strstr(program_invocation_short_name, "node-"))
+        sleep(200);
+}
+
+__attribute__((constructor)) static void start(void)
+{
+    pthread_atfork(NULL, NULL, starve);
+}
+
+void *mmap(void *at, size_t len, int protection, int flags, int fd, off_t from)
+{
+    char link[64], path[4096] = "";
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    if (readlink(link, path, sizeof path - 1) > 0 && strstr(path, "/data/") &&
+        flags & MAP_SHARED) {
+        errno = ENODEV;
+        return MAP_FAILED;
+    }
+    __typeof__(mmap) *next = dlsym(RTLD_NEXT, "mmap");
+    return next(at, len, protection, flags, fd, from);
+}
+
+__typeof__(mmap64) mmap64 __attribute__((alias("mmap")));
+"""
+
 
 def timers(demo):
     """When each bar of the latest picture will be empty, by node."""
@@ -45,8 +85,8 @@ class Speed(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.path = pathlib.Path(directory.name)
 
-    def start(self, *words):
-        demo = WatchedDemo(self.path, *words)
+    def start(self, *words, **env):
+        demo = WatchedDemo(self.path, *words, **env)
         self.addCleanup(demo.kill)
         demo.open_page()
         return demo
@@ -94,6 +134,23 @@ class Speed(unittest.TestCase):
                    "a lost request is shown")
         self.assertNotIn(str(int(Method.PRE_VOTE)),
                          {words[8] for words in demo.record("F")})
+
+    def test_a_node_restarts_despite_a_late_copy_and_no_shared_mapping(self):
+        def copies():
+            return [copy for node in reaper.children_of(demo.process.pid)
+                    for copy in reaper.children_of(node)]
+
+        library = self.path / "awkward.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library,
+                        "-ldl", "-pthread"],
+                       input=AWKWARD_MACHINE, text=True, check=True)
+        demo = self.start("--lab", "election", "--nodes", "2",
+                          LD_PRELOAD=str(library),
+                          NODE_WRAPPER=f"env LD_PRELOAD={library}")
+        self.assertFalse((self.path / "data/pace").exists())
+        demo.do("speed 1/2")
+        wait_until(copies, "the follower has forked")
+        self.assertEqual(demo.do("restart all").count("runs again"), 2)
 
     def test_a_timer_that_loops_or_crashes_has_no_bar_and_no_effect(self):
         def files():

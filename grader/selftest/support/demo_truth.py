@@ -29,7 +29,7 @@ sys.exit(main(sys.argv[2:]))
 class WatchedDemo(demo_driver.Demo):
     """A demo whose page is open."""
 
-    def __init__(self, directory, *words):
+    def __init__(self, directory, *words, **env):
         self._record = pathlib.Path(directory, "record")
         command = [
             sys.executable,
@@ -42,7 +42,7 @@ class WatchedDemo(demo_driver.Demo):
             *words,
         ]
         with mock.patch.object(demo_driver, "command", return_value=command):
-            super().__init__(directory)
+            super().__init__(directory, **env)
         self.page, self.frames, self.ports = {}, {}, {}
 
     def open_page(self):
