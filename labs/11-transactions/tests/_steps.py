@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import struct
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
@@ -257,6 +258,24 @@ async def locks_on_followers(c: Cluster) -> None:
     leader, _ = await c.wait_for_leader(unlike=leader)
     with c.hint("Every node keeps the same records, whatever its role."):
         await votes(c, "LOCKED 1 7 3 3", 3, 2, ["GET", key], node=leader)
+
+
+@check("3", "A read that overlaps an abort does not return the aborted write",
+       groups={1: [1, 2, 3]}, config={**CALM, "lock_ms": HOUR_MS})
+async def read_during_abort(c: Cluster) -> None:
+    """The leader's links are slow. A read arrives while an End is being
+    replicated, so the lock is gone when the leadership is confirmed."""
+    key = key_in(3)
+    leader, _ = await c.wait_for_leader()
+    await says(c, leader, b"OK", "SET", key, "old")
+    await votes_yes(c, 3, 1, ["SET", key, "new"], node=leader)
+    await c.link(leader, "*", delay_ms=30)
+    ending = asyncio.ensure_future(abort(c, 3, 1, node=leader))
+    await c.sleep(25)
+    read = asked(c, leader, "GET", key)
+    await ending
+    await gets(c, read, "the read", b"old", rule=c.spec.rule, hint=c._if_own(
+        "5-kv", "In lab 5, call state_read only after a read's last wait."))
 
 
 @check("4", "Repeated steps get the first result")

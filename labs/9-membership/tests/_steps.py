@@ -9,6 +9,7 @@ from typing import Any, Callable
 from conclave import RESTORE, Cluster, Method, follow, leads, power_cut, test
 from conclave_lab_4_persistence.words import latest_life
 
+from .below import elects, serves, spare_waits
 from .leader import TERM_OF_ANOTHER
 from .log import OLD, Log
 from .words import (ANSWERS, EAGER, ROUNDS, TERM, WATCH, Change, entry,
@@ -63,6 +64,54 @@ async def log_is_not_rescanned(c: Cluster) -> None:
                      f"get_voters, for an unchanged log of {length} entries",
             hint="`applied` already covers the entries up to machine_index(). "
                  "Also remember how far you have read.")
+
+
+@_step("1", "Lab 2 starts no election unless members_may_lead allows it",
+       ids=[1, 2, 3, 5], peers=[2, 3], spares=[5])
+async def may_lead_is_called(c: Cluster) -> None:
+    """A spare node hears no leader. The skeleton's members_may_lead already
+    returns false for it."""
+    with c.hint(c._if_own("2-election", "Lab 2 must call members_may_lead before each "
+                          "election (step election/5c). ")
+                + "members_may_lead must return false for a spare node."):
+        await spare_waits(c)
+
+
+@_step("1", "Labs 2, 3 and 6 need a majority of the current voters",
+       ids=[1, 2, 3, 4, 5], peers=[2, 3, 4], spares=[5])
+async def voters_are_counted(c: Cluster) -> None:
+    """A leader removes node 4, and later node 1. After each entry, node 1 is
+    elected and serves clients. Each operation must fail with one reply too
+    few."""
+    seats = await voters(c, 2, 3, 4)
+    two, three, _ = seats
+
+    async def receive_voters(*ids: int) -> None:
+        log, term = two.log, TERM + two.term
+        await two.give(term, len(log), log[-1][0] if log else 0, [(term, entry(*ids))])
+
+    in_election = c._if_own("2-election", "Lab 2 must count only the votes of "
+                            "members_voters(), also its own (step election/5c).")
+    in_majorities = c._if_own(
+        "3-replication", "Lab 3 must count only members_voters(), for the commit index and "
+        "in await_leadership. ") + c._if_own("6-lease", "lease_holds must count only voters.")
+    await receive_voters(1, 2, 3)
+    with c.hint(in_election):
+        await elects(c, seats, {1, 2, 3})
+    with c.hint(in_majorities):
+        await serves(c, seats, {1, 2, 3})
+    removal = len(two.log) + 1
+    await receive_voters(2, 3)
+    three.holding = True    # The removal stays uncommitted, so node 1 keeps leading.
+    with c.hint(in_election):
+        await elects(c, seats, {2, 3})
+    await c.sleep(c.config["election_min_ms"])
+    c.check(c.log.reached(1) < removal, node=1,
+            expected=f"entry {removal} is not committed: the voters are [2, 3], and only "
+                     "nodes 1 and 2 have it",
+            observed="node 1 applied it",
+            hint=c._if_own("3-replication", "Lab 3 must count the leader's own copy only "
+                           "if the leader is a voter."))
 
 
 @_step("2", "A node campaigns as its current log says", **_FOLLOWER)
