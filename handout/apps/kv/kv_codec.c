@@ -96,6 +96,30 @@ void put_kv_command(struct buf *out, const struct kv_command *command)
     }
 }
 
+static size_t command_bytes(const struct kv_command *command)
+{
+    uint8_t fields = fields_of(command);
+    size_t len = 1 + 1 + 2;
+
+    len += fields & HAS_SESSION ? 8 + 8 : 0;
+    len += fields & HAS_EXPIRY ? 8 : 0;
+    len += fields & HAS_VERSION ? 8 : 0;
+    len += fields & HAS_AMOUNT ? 8 : 0;
+    len += fields & HAS_VALUE ? 4 + command->value.len : 0;
+    for (uint32_t i = 0; i < command->key_count; i++)
+        len += 2 + command->keys[i].len;
+    return len;
+}
+
+bool kv_fits_entry(const struct kv_command commands[], uint32_t count)
+{
+    size_t len = HEAD_BYTES;
+
+    for (uint32_t i = 0; i < count; i++)
+        len += command_bytes(&commands[i]);
+    return len <= MAX_COMMAND_BYTES;
+}
+
 struct kv_command get_kv_command(struct wire_in *in)
 {
     static struct bytes keys[KV_MAX_KEYS];

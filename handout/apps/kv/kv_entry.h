@@ -17,6 +17,9 @@ static inline bool kv_is_encodable(const struct kv_command *command)
     return command->key_count <= KV_MAX_KEYS;
 }
 
+/* Whether the entry for these commands has at most MAX_COMMAND_BYTES. */
+bool kv_fits_entry(const struct kv_command commands[], uint32_t count);
+
 /* Whether a command has a known op, and the keys that this op needs. */
 bool kv_is_well_formed(const struct kv_command *command);
 
