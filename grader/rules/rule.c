@@ -261,6 +261,9 @@ static const struct rule trials[] = {
      "Reply to the client only when the entry for that client's command has "
      "been applied. A different entry may be applied at the same index, so "
      "compare the term too."},
+    {SAFETY("restarts"), "a node starts again after a power failure",
+     "labs/4-persistence/README.md, Task 2c",
+     "Recovery must accept every state of the disk that a crash can leave."},
     {SAFETY("applied-once"), "a command takes effect at most once",
      "Raft paper, section 8",
      "Check whether your code proposes the same command a second time."},

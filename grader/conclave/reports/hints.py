@@ -38,7 +38,7 @@ _RULES_OF_LABS = {
         "commit-quorum", "commit-own-term", "commit-kept", "own-disk",
         "match-kept", "apply-order", "seen-commit", "applied-once", "invented",
         "match-true", "refusal-true", "confirmed"),
-    ("persistence",): ("power-cut", "restore-failed"),
+    ("persistence",): ("power-cut", "restore-failed", "restarts"),
     ("kv",): ("state",)}
 
 

@@ -1,4 +1,4 @@
-"""What lab 1's checks without points share."""
+"""What lab 1's step checks share."""
 
 from __future__ import annotations
 

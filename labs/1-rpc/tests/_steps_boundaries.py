@@ -1,4 +1,4 @@
-"""Lab 1: checks without points for boundary values and simultaneous events."""
+"""Lab 1: step checks for boundary values and simultaneous events."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lab 1: checks without points for single sentences of tasks 3 to 7."""
+"""Lab 1: step checks for single sentences of tasks 3 to 7."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from .endings import (BEGINNINGS, SHORT_MS, SLACK_MS, cancel, start_call,
                       start_too_late)
 from .messages import Service
 from .words import (FAILED, LONG_MS, MAX_BODY, MAX_ERROR, REFUSED, Seat,
-                    around, begin, begin_all, check_answer, expecting, short,
-                    until_served)
+                    around, begin, begin_all, check_answer, expecting, fields,
+                    short, until_served)
 
 _ECHO = "RPC.CALL", 2, "echo", "x"
 
@@ -142,25 +142,32 @@ async def streams_stay_open(c: Cluster) -> None:
 @step_check("6a", "A", "A call without time sends nothing",
             hint="Look at the token's reason and deadline before you send.")
 async def late_calls_not_sent(c: Cluster) -> None:
-    """Calls start after their token has fired, and at its deadline."""
+    """Calls start after their token has fired, and at its deadline. In that
+    last moment, a request with the smallest budget does no harm."""
     await around(c, 1, 2)
     for state, (when, _) in BEGINNINGS.items():
         await start_too_late(c, "a call", state)
-        check_answer(c, len(await _sent(c, "REQUEST")), 0,
-                     f"requests of a call that starts {when}")
+        budgets_ms = [fields(c, request)["budget_ms"]
+                      for request in await _sent(c, "REQUEST")]
+        c.check(not budgets_ms or state == "DUE" and budgets_ms == [1],
+                expected=f"a call that starts {when} sends no request",
+                observed=f"it sent requests with budgets {budgets_ms} ms")
 
 
 @step_check("6a", "A", "A call's timeout does not affect its caller",
             hint="Put the timeout on a scope of your own, and close that "
                  "scope before you return.")
 async def timeout_stays_inside(c: Cluster) -> None:
-    """One coroutine makes two calls. Only the second gets a reply."""
+    """One coroutine makes two calls. The reply to the first arrives too late,
+    while the second waits."""
     [seat] = await around(c, 1, 2)
     order = await begin(c, 1, "RPC.MANY", 2, "echo", "x", 2, "WINDOW", 1,
                         "TIMEOUT", SHORT_MS)
-    await seat.asked()
+    first = await seat.asked()
     with expecting("the caller's next call sends a request too"):
-        await seat.answer(await seat.asked_on.recv_of("REQUEST", 1), body=b"")
+        second = await seat.asked_on.recv_of("REQUEST", 1)
+    await seat.answer(first, outcome=FAILED, text="late")
+    await seat.answer(second, body=b"")
     check_answer(c, await order.answer(), [b"RPC_TIMEOUT", 1, b"OK", 1],
                  "the outcomes and their counts")
 

@@ -1,4 +1,4 @@
-"""Lab 1: checks without points for calls and requests (tasks 3 to 7)."""
+"""Lab 1: step checks for calls and requests (tasks 3 to 7)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lab 1: checks without points for the warm-up, frames and links."""
+"""Lab 1: step checks for the warm-up, frames and links."""
 
 from __future__ import annotations
 

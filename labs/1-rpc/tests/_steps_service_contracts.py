@@ -1,4 +1,4 @@
-"""Lab 1: checks without points for single sentences of parts B and C."""
+"""Lab 1: step checks for single sentences of parts B and C."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lab 1: checks without points for parts B and C."""
+"""Lab 1: step checks for parts B and C."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lab 2: checks without points for the candidate's steps."""
+"""Lab 2: step checks for the candidate's steps."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ async def every_election_syncs(c: Cluster) -> None:
 
 @_candidate("A candidate that steps down during its sync requests no votes",
             config=dict(_STEADY, store_sync_ms=400), needs="stands",
-            rule="labs/2-election/README.md, Task 4c")
+            rule="labs/2-election/README.md, Task 4c", advisory=True)
 async def steps_down_in_sync(c: Cluster) -> None:
     """The node sees a higher term while it syncs its own vote."""
     await sit(c, 2, 3)

@@ -1,4 +1,4 @@
-"""Lab 2: checks without points for state that no message shows.
+"""Lab 2: step checks for state that no message shows.
 
 Each check needs only the code up to its step in tasks.ini.
 """
@@ -73,7 +73,8 @@ async def vote_is_atomic(c: Cluster) -> None:
         c.check(not (voted and (await three.ask_vote(term))["granted"]),
                 expected=f"node 1 votes only for node 2 in term {term}",
                 observed="after the crash, it also voted for node 3",
-                hint="Store a vote together with the term that it is for.")
+                hint="Store a vote together with the term that it is for.",
+                violates="vote-kept")
 
 
 @_candidate("A node without peers starts a new term too", nodes=1, peers=[],
@@ -146,7 +147,7 @@ async def leader_is_broadcast(c: Cluster) -> None:
 @_candidate("A restart of the timer can bring the deadline forward",
             config=dict(_STEADY, election_max_ms=2000),
             needs="knows_its_leader",
-            rule="labs/2-election/README.md, Task 6a")
+            rule="labs/2-election/README.md, Task 6a", advisory=True)
 async def deadline_is_replaced(c: Cluster) -> None:
     """A leader sends forty heartbeats at once, and falls silent. The timeout
     can be long by chance, so the test tries up to twenty leaders."""

@@ -1,4 +1,4 @@
-"""Lab 2: checks without points for the voter's steps, and shared helpers.
+"""Lab 2: step checks for the voter's steps, and shared helpers.
 
 Each check needs only the code up to its step in tasks.ini. Before a node can
 hold elections, the command ASSUME gives it a role and a vote.

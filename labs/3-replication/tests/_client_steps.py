@@ -1,4 +1,4 @@
-"""Lab 3: checks without points for the steps that serve proposals.
+"""Lab 3: step checks for the steps that serve proposals.
 
 Each check needs only the code up to its step in tasks.ini.
 """
@@ -252,7 +252,8 @@ async def cancelled_not_counted(c: Cluster) -> None:
     _check_outcome(c, await c.log.propose(1, b"c"), "OK", hint)
 
 
-@_check("A peer that rejects everything is not flooded", rule=BUDGET)
+@_check("A peer that rejects everything is not flooded", rule=BUDGET,
+        liberty="*")
 async def rejections_pause(c: Cluster) -> None:
     """Node 3 has lost its log, and the leader has a new entry for it."""
     _, three = await _idle_leader(c)

@@ -1,4 +1,4 @@
-"""Lab 3: checks without points for the follower's steps.
+"""Lab 3: step checks for the follower's steps.
 
 Each check needs only the code up to its step in tasks.ini.
 """
@@ -28,7 +28,8 @@ async def _check_entry(c: Cluster, seat: Seat, term: int, index: int,
     c.check(await seat.has(term, index, entry_term) == is_present, hint=hint,
             expected=f"node 1 {verbs[is_present]} a heartbeat of term {term} "
                      f"after entry {index} of term {entry_term}",
-            observed=f"node 1 {verbs[not is_present]} it")
+            observed=f"node 1 {verbs[not is_present]} it",
+            violates="match-true" if is_present and index else "")
 
 
 async def _check_term_survives(c: Cluster, term: int, hint: str) -> None:
@@ -224,15 +225,19 @@ async def commit_index_follows(c: Cluster) -> None:
     has entries."""
     two, _ = await sit(c, 2, 3)
     for prev, term, commit, wanted, hint in (
-            (5, 2, 5, 0, "Ignore the leader_commit of a rejected request."),
-            (2, 1, 1, 1, "Commit up to leader_commit, also for a heartbeat."),
-            (3, 1, 5, 3, "Limit leader_commit to the reply's match_index."),
-            (1, 1, 5, 3, "set_commit must ignore a lower index.")):
+            (2, 1, 1, [1],
+             "Commit up to leader_commit, also for a heartbeat."),
+            # The previous request has shown that entry 2 matches.
+            (5, 2, 5, [1, 2],
+             "Ignore the leader_commit of a rejected request."),
+            (3, 1, 5, [3], "Limit leader_commit to the reply's match_index."),
+            (1, 1, 5, [3], "set_commit must ignore a lower index.")):
         await two.append(2, prev, term, commit=commit)
         await c.sleep(50)
         found = (await c.status(1))["commit"]
-        c.check(found == wanted, expected=f"raft.commit_index is {wanted}",
-                observed=f"it is {found}", hint=hint)
+        c.check(found in wanted, observed=f"it is {found}", hint=hint,
+                expected="raft.commit_index is "
+                + " or ".join(map(str, wanted)))
     await two.give(2, 3, 1, entries(2, "a", "b"), commit=5)
     await c.sleep(50)
     found = (await c.status(1))["commit"]

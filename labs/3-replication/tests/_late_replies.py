@@ -119,7 +119,7 @@ async def _check_confirmation(c: Cluster, seats: Sequence[Follower],
             expected="await_leadership keeps waiting, because the only "
                      "replies since the call answer requests of an earlier "
                      "term",
-            observed="it returned OK")
+            observed="it returned OK", violates="confirmed")
     earlier.cancel()
     asked.cancel()
 

@@ -1,4 +1,4 @@
-"""Lab 3: checks without points for the leader's steps that need no client.
+"""Lab 3: step checks for the leader's steps that need no client.
 
 Each check needs only the code up to its step in tasks.ini.
 """
@@ -204,7 +204,8 @@ async def no_op_arrives(c: Cluster) -> None:
         last += 1 + len(more)
 
 
-@_check_of_five("An entry is sent until it is acknowledged, and no longer")
+@_check_of_five("An entry is sent until it is acknowledged, and no longer",
+                liberty="*")
 async def sent_until_stored(c: Cluster) -> None:
     """Node 2 replies with errors, and then with successes that do not include
     the no-op. Then it stores the no-op. Node 4 lacks an entry, and its
@@ -317,7 +318,7 @@ async def commit_is_announced(c: Cluster) -> None:
 
 
 @_check_of_five("A new leader commits only what section 5.4.2 allows",
-                rule=OLD_TERMS)
+                rule=OLD_TERMS, liberty="*")
 async def old_entries_wait(c: Cluster) -> None:
     """Three followers acknowledge the entries of earlier terms, but not the
     no-op. The fourth is silent."""
@@ -348,7 +349,8 @@ async def unsynced_copy_waits(c: Cluster) -> None:
     c.check(commit <= last, observed=f"node 1 committed entry {commit}",
             expected="no commit of an entry that only two of four disks have",
             hint="A majority of four is three. The leader's own copy counts "
-                 "only up to lead.durable.")
+                 "only up to lead.durable.",
+            violates="own-disk")
 
 
 @_check("A rejection is followed by the next request at once", config=SLOW,

@@ -1,4 +1,4 @@
-"""Lab 3: checks without points for what a leader sends, and when.
+"""Lab 3: step checks for what a leader sends, and when.
 
 Each check needs only the code up to its step in tasks.ini.
 """
@@ -40,7 +40,8 @@ async def calls_are_intercepted(c: Cluster) -> None:
             observed=f"the request's budget_ms is {budget_ms}")
 
 
-@_check("The followers alone commit an entry", rule=_TASK + "7b", advisory=True)
+@_check("The followers alone commit an entry", rule=_TASK + "7b",
+        advisory=True)
 async def slow_leader_commits(c: Cluster) -> None:
     """The leader's sync takes seconds, and both followers reply at once."""
     await _idle_leader(c)
@@ -89,7 +90,8 @@ async def sent_after_heartbeat(c: Cluster) -> None:
 
 
 @_check("A repair does not resend the entries that a peer has", nodes=5,
-        peers=[2, 3, 4, 5], logs={1: [1] * 20 + [2] * 5}, rule=BACKTRACK, advisory=True)
+        peers=[2, 3, 4, 5], logs={1: [1] * 20 + [2] * 5}, rule=BACKTRACK,
+        advisory=True)
 async def common_entries_kept(c: Cluster) -> None:
     """The leader has 20 entries of term 1. Node 2 has 30, and node 3 ten."""
     two, three, *others = await follow(
@@ -178,7 +180,8 @@ async def rejections_confirm(c: Cluster) -> None:
 
 
 @_check("A request carries as many entries as fit",
-        config=dict(SLOW, append_max_bytes=400), rule=_TASK + "10b", advisory=True)
+        config=dict(SLOW, append_max_bytes=400), rule=_TASK + "10b",
+        advisory=True)
 async def requests_are_full(c: Cluster) -> None:
     """Node 3 lacks twenty entries that count as 100 bytes each, and
     append_max_bytes is 400."""
@@ -248,7 +251,7 @@ async def window_counts_all(c: Cluster) -> None:
 
 
 @_check("A late success moves nextIndex forward again", config=SLOW,
-        needs="pipelines", rule=_TASK + "10c")
+        needs="pipelines", rule=_TASK + "10c", advisory=True)
 async def success_after_rejection(c: Cluster) -> None:
     """The second of two requests arrives first, and is rejected. The first
     then succeeds."""
@@ -273,7 +276,7 @@ async def success_after_rejection(c: Cluster) -> None:
 
 
 @_check("A leader continues after a partial acknowledgement", config=SLOW,
-        logs={1: [1] * 6}, rule=REPLY)
+        logs={1: [1] * 6}, rule=REPLY, liberty="*")
 async def rest_is_resent(c: Cluster) -> None:
     """Node 2 lacks seven entries, and stores only one entry of each
     request."""

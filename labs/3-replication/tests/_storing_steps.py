@@ -1,4 +1,4 @@
-"""Lab 3: checks without points for what a follower's success promises.
+"""Lab 3: step checks for what a follower's success promises.
 
 Each check needs only the code up to its step in tasks.ini.
 """

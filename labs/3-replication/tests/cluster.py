@@ -132,7 +132,7 @@ async def stale_leader(c):
                          "reached only two of five nodes and was overwritten",
                 observed=f"node {old} replied OK with index {one.index}, term "
                          f"{one.term}",
-                rule=PROPOSE)
+                rule=PROPOSE, violates="seen-commit")
     await c.log.commit(b"last")
     await c.log.all_applied()
 
@@ -250,7 +250,7 @@ async def cut_off_unconfirmed(c):
                 expected=f"node {made.node} does not confirm its leadership, "
                          f"because node {found.node} has since become leader "
                          "and committed a command",
-                observed="CONFIRM returned OK")
+                observed="CONFIRM returned OK", violates="confirmed")
     await c.start()
     await c.heal()
     for one in (asked, late):
@@ -258,5 +258,6 @@ async def cut_off_unconfirmed(c):
         c.check(reply != "OK", expected="CONFIRM returns LOST, because another "
                                         "node has since become leader",
                 observed="the CONFIRM that was sent during the partition "
-                         f"returned {reply}")
+                         f"returned {reply}",
+                violates="confirmed")
     await c.log.all_applied()

@@ -302,7 +302,8 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
                          "crash",
                 observed=f"node 1's log ends at index {last}", rule=DURABLE, node=1,
                 hint="Count the leader's own copy of an entry only after a sync in "
-                     "the current term has covered it.")
+                     "the current term has covered it.",
+                violates="seen-commit")
 
 
 # Leadership, confirmed

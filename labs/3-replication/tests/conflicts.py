@@ -108,7 +108,8 @@ async def prev_compared(c):
         c.check(await two.has(now, kept, min(kept, 1)),
                 expected=f"entries up to index {kept} are unchanged",
                 observed="the rejected request changed those "
-                         "entries", rule=MATCHING)
+                         "entries", rule=MATCHING,
+                violates="match-true")
     await _give(two, 7, 0, 0, entries(7, "z"))
     c.check(await two.has(7, 1, 7) and not await three.has(8, 2, 1),
             expected="the log has only one entry, of term 7, because entries "
@@ -132,7 +133,7 @@ async def conflict_replaced(c):
                          + ("there" if there else "gone"),
                 observed="the log contains it" if has else "the log does not "
                                                            "contain it",
-                hint=CONFLICT)
+                hint=CONFLICT, violates="match-true" if there else "")
     await _offer(two, 2, 3, 2, commit=3)
     await _until_follower_applies(two, 2, 3)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b", "c"))
@@ -163,7 +164,8 @@ async def late_requests(c):
                          f"{prev + 1} to {prev + count}",
                 hint="Truncate the log only at an entry that conflicts with "
                      "the leader's entry at the same index, not after the last "
-                     "entry of every request.")
+                     "entry of every request.",
+                violates="match-true")
     await _offer(two, 2, 5, 2, commit=5)
     await _until_follower_applies(two, 2, 5)
     check_applied_are(c, 1, log)
@@ -213,7 +215,7 @@ async def leaders_alternate(c):
                          f"{term if fresh else 2}",
                 observed="node 1 rejected a heartbeat with that entry as "
                          "prev_log_index",
-                rule=BACKTRACK)
+                rule=BACKTRACK, violates="match-true")
     await three.give(9, 2, 2, entries(9, "z"), commit=3)
     await until_applied(c, 1, 3)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b") + entries(9, "z"),

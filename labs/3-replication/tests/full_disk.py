@@ -65,7 +65,8 @@ async def append_to_full_disk(c: Cluster) -> None:
             c.check(await two.has(TERM, last + 1, TERM), node=1,
                     expected=f"the log has entry {last + 1}, because node 1 "
                              f"acknowledged it in frame {replies[0].n}",
-                    observed="the entry is missing after a power failure")
+                    observed="the entry is missing after a power failure",
+                    violates="durable")
         await _give(two, TERM, last, TERM, entry)
 
 

@@ -87,7 +87,8 @@ class Leaders:
                                   "not on its disk",
                          hint="A sync covers only the log as it was when the "
                               "sync started. An entry may have been appended, "
-                              "replaced or truncated since then.")
+                              "replaced or truncated since then.",
+                         violates="durable")
 
     async def hear(self, seat: Seat, calls: Dict[int, Request],
                    count: int) -> None:

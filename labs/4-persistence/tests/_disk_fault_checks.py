@@ -1,4 +1,4 @@
-"""Lab 4: checks without points for a log on a failing or full disk."""
+"""Lab 4: step checks for a log on a failing or full disk."""
 
 from __future__ import annotations
 

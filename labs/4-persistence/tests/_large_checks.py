@@ -1,4 +1,4 @@
-"""Lab 4: checks without points for snapshots that are large or slow."""
+"""Lab 4: step checks for snapshots that are large or slow."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ._transfer_checks import _test
 from .lagging import COMMAND, SEDATE, SILENT, TASK, WORTH, Lagger, Turn
 from .seat import sit, sit_again, sit_or_refused
 from .send import CHUNKS, lead_with_snapshot, next_chunk
-from .words import (SOON_S, commands, has_book, state_of, stopped,
+from .words import (SOON_S, _has_kept, commands, has_book, state_of, stopped,
                     take_snapshot)
 
 
@@ -31,7 +31,11 @@ async def unreadable_snapshot(c: Cluster) -> None:
         await c.power_cut(1)
         await c.disk.set(1, error_at=(operation, count),
                          op_us=1000 if count > 1 else 0)
-        if await sit_or_refused(c, 2):
+        if not await sit_or_refused(c, 2):
+            continue
+        c.may_give_up(1)  # The error may hit its first write instead.
+        await c.sleep(500)
+        if c.alive(1):
             with c.hint("Only DISK_NOT_FOUND means that there is no snapshot. "
                         "Return any other error."):
                 await has_book(c, 1, book, "the commands in its snapshot")
@@ -53,7 +57,7 @@ async def applied_meanwhile(c: Cluster) -> None:
     two, _ = await sit_again(c, 2, 3)
     await two.append(2, 5, 2, commit=5)
     with c.hint("Compact the log only up to the snapshot's own index."):
-        await has_book(c, 1, book, "all five commands")
+        await _has_kept(c, book, "all five commands")
 
 
 @_test("A large received snapshot survives a restart")
@@ -67,8 +71,9 @@ async def large_state_installed(c: Cluster) -> None:
             expected="node 1 restarts from the snapshot that it received",
             observed=f"it refused: '{c.last_words(1)}'",
             hint="The header's length and checksum must cover the whole "
-                 "state, not only its last chunk.")
-    await has_book(c, 1, book, "the commands in the snapshot")
+                 "state, not only its last chunk.",
+            violates="restarts")
+    await _has_kept(c, book, "the commands in the snapshot")
 
 
 @_test("One lost message does not restart a transfer", config=CHUNKS,

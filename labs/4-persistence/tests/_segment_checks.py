@@ -1,4 +1,4 @@
-"""Lab 4: checks without points for segments and the headers of batches.
+"""Lab 4: step checks for segments and the headers of batches.
 
 They know the suggested format. A store with another format passes if it
 recovers its entries.
@@ -14,6 +14,7 @@ from conclave import Cluster, Method, Region
 from ._corruption import _overwritten, _replace_disk
 from ._log_checks import (_HEADER, _acknowledges, _check_has, _check_on_disk,
                           _header_fault, _recovers, _store, _test)
+from .damage import _check_wording
 from .faults import sit_after_fault
 from .files import _ROOMY_FILE, _check_files_are_shared
 from .seat import sit, sit_again, sit_or_refused
@@ -43,7 +44,8 @@ async def _fail_each_operation(c: Cluster, has_segments: bool) -> None:
         if has_segments and book[1] in first:
             c.check(await _recovers(c, 2), node=1, hint=hint,
                     expected="an error, if no segment can be made for entry 2",
-                    observed=f"it was written beyond the end of {_FIRST}")
+                    observed=f"it was written beyond the end of {_FIRST}",
+                    violates="durable")
 
 
 @_test("An entry is not acknowledged if its write failed",
@@ -84,7 +86,8 @@ async def segments_are_reserved(c: Cluster) -> None:
             expected="each segment starts as zeros, with room for its batches",
             hint="If a batch does not fit, remove any file with the next "
                  "name, and write segment_bytes zeros, or more if the batch "
-                 "needs more.")
+                 "needs more.",
+            violates="durable")
 
 
 @_test("Small batches share a segment", rule=_TASK + "1b",
@@ -122,7 +125,8 @@ async def cancelled_caller(c: Cluster) -> None:
         c.check(not any(fields(frame).get("granted")
                         for frame in c.frames[since:]), node=1,
                 expected="no vote is granted before it is durable",
-                observed="node 1 granted the vote before a sync had ended")
+                observed="node 1 granted the vote before a sync had ended",
+                violates="durable")
     await two.answer_to(storing)
 
 
@@ -270,10 +274,10 @@ async def recovery_sync_fails(c: Cluster) -> None:
 
 
 async def _check_names(c: Cluster, name: str, hint: str) -> None:
-    seats = await sit_or_refused(c, 2)
-    c.check(not seats and name in c.last_words(1), node=1, hint=hint,
-            expected=f"node 1 exits with a message that names {name}",
-            observed="it started" if seats else f"'{c.last_words(1)}'")
+    expected = f"node 1 exits with a message that names {name}"
+    c.check(not await sit_or_refused(c, 2), expected, "it started", node=1,
+            hint=hint, violates="durable")
+    _check_wording(c, name in c.last_words(1), expected, hint)
 
 
 @_test("A missing or zeroed segment is named", rule=_TASK + "5b")

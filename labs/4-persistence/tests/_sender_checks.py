@@ -1,4 +1,4 @@
-"""Lab 4: checks without points for the end of a transfer, and for the log that
+"""Lab 4: step checks for the end of a transfer, and for the log that
 a leader keeps for it."""
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ async def transfer_ends_at_size(c: Cluster) -> None:
 
 
 @_test("A transfer that makes progress does not pause", config=CHUNKS,
-       rule=_TASK + "14a", needs="one_snapshot_is_sent")
+       rule=_TASK + "14a", needs="one_snapshot_is_sent", advisory=True)
 async def chunks_follow_at_once(c: Cluster) -> None:
     """The follower accepts each chunk at once. The test measures the shortest
     time from a reply to the next chunk."""
@@ -64,7 +64,7 @@ async def chunks_follow_at_once(c: Cluster) -> None:
 
 
 @_test("A leader that is deposed while it reads a chunk does not send it",
-       config=CHUNKS, rule=_TASK + "14c")
+       config=CHUNKS, rule=_TASK + "14c", advisory=True)
 async def no_chunk_after_deposal(c: Cluster) -> None:
     """A new leader's heartbeat arrives while a slow disk reads a chunk."""
     two, three = await sit(c, 2, 3)

@@ -1,4 +1,4 @@
-"""Lab 4: checks without points for the steps that take and load snapshots.
+"""Lab 4: step checks for the steps that take and load snapshots.
 
 Before snapshots can be loaded, these checks look at the files. A node whose
 files look different can instead restart from its snapshot.
@@ -21,10 +21,10 @@ from .seat import Seat, sit, sit_again, sit_or_refused
 from .send import CHUNKS, lead_with_snapshot
 from .snapshot import snapshot_taken
 from .steps import ANY_STEP
-from .words import (ALONE, COMPACT, KEPT, TAKEN, back, beginning, commands,
-                    has_book, has_promised, latest_life, leads, nothing_left,
-                    snapshot_soon, state_of, states_kept, stopped,
-                    take_snapshot, write)
+from .words import (ALONE, COMPACT, KEPT, TAKEN, _has_kept, back, beginning,
+                    commands, has_book, has_promised, latest_life, leads,
+                    nothing_left, snapshot_soon, state_of, states_kept,
+                    stopped, take_snapshot, write)
 
 _test = functools.partial(test, part="B", points=0, graded=False, rule=COMPACT)
 _alone_test = functools.partial(_test, nodes=1, config=ALONE)
@@ -217,7 +217,7 @@ async def snapshot_before_compaction(c: Cluster) -> None:
                     "successfully, and keep the entries after it."):
             two, _ = await sit_again(c, 2, 3)
             await two.append(2, len(book), 2, commit=len(book))
-            await has_book(c, 1, book, "all acknowledged commands")
+            await _has_kept(c, book, "all acknowledged commands")
 
 
 @_follower_test("A node starts from a snapshot that is newer than its log")
@@ -305,7 +305,8 @@ async def starts_without_old_files(c: Cluster) -> None:
             two, three = seats
             reply = await three.ask_vote(2, len(book), 2)
             c.check(not reply["granted"], observed="it voted for node 3",
-                    expected="node 1 remembers its vote for node 2 in term 2")
+                    expected="node 1 remembers its vote for node 2 in term 2",
+                    violates="vote-kept")
             await matches(c, two, 2, len(book), 2, True, "it was acknowledged",
                           KEPT)
         with c.hint("The newest segment must be the last one in "

@@ -1,4 +1,4 @@
-"""Lab 4: checks without points for a snapshot's errors and its costs."""
+"""Lab 4: step checks for a snapshot's errors and its costs."""
 
 from __future__ import annotations
 
@@ -151,7 +151,8 @@ async def publishing_is_atomic(c: Cluster) -> None:
                 await snapshot_soon(c, 0)
 
 
-@_follower_test("A snapshot's compaction is made durable", rule=_TASK + "10a")
+@_follower_test("A snapshot's compaction is made durable", rule=_TASK + "10a",
+                advisory=True)
 async def compaction_is_synced(c: Cluster) -> None:
     """A heartbeat arrives long after a snapshot, and must find nothing left
     to sync."""

@@ -1,4 +1,4 @@
-"""Lab 4: checks without points for the steps that transfer snapshots."""
+"""Lab 4: step checks for the steps that transfer snapshots."""
 
 from __future__ import annotations
 

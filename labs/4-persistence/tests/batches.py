@@ -103,11 +103,13 @@ class History:
         reply = await three.ask_vote(self.term, len(self.log), self.term)
         c.check(not reply["granted"],
                 observed="it voted for node 3 in that term",
-                expected=f"{when}, it remembers its vote in term {self.term}")
+                expected=f"{when}, it remembers its vote in term {self.term}",
+                violates="vote-kept")
         for index, (term, _) in enumerate(kept, 1):
             c.check(await two.has(self.term, index, term),
                     expected=f"{when}, it has entry {index} of term {term}",
-                    observed="that entry is missing or has another term")
+                    observed="that entry is missing or has another term",
+                    violates="durable")
         await two.append(self.term, len(kept), kept[-1][0], commit=len(kept))
         await has_book(c, 1, [data for _, data in kept],
                        "the acknowledged commands")

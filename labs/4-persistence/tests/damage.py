@@ -129,7 +129,8 @@ async def torn_tail(c):
                 observed="the entry is missing",
                 hint="The next batch must go directly after the last whole one, "
                      "and what remains of the torn batch must never be read "
-                     "as a record.")
+                     "as a record.",
+                violates="durable")
         await check_applied(c, [b"one", b"two", b"instead"])
         await c.power_cut(1)
 
@@ -188,7 +189,7 @@ async def check_kept(c: Any, two: Any,
             f"entries 1 to {last}, which were acknowledged and are not part of "
             "the last write",
             observed="it started, and some of these entries are missing",
-            rule=TAIL)
+            rule=TAIL, violates="durable")
     await check_applied(c, book[:-1])
 
 
@@ -219,14 +220,22 @@ def check_refusal(c: Any, regions: List[Region], damaged: int) -> None:
         numbers = [number for number in numbers
                    if min(least, region.start) <= number < region.end]
         offset = f"the record's offset, {region.start}"
-    with c.aside():
-        c.check(region.name in sentence and numbers,
-                expected=f"an error message that names the file {region.name} "
-                         f"and {offset}",
-                observed=f"'{sentence}'", rule=DAMAGE,
-                hint="The operator needs to find the damage. For example: "
-                     "node_fatal(\"log file %s is damaged at offset %llu\", "
-                     "...).")
+    _check_wording(c, region.name in sentence and bool(numbers),
+                   f"an error message that names the file {region.name} and "
+                   f"{offset}",
+                   "The operator needs to find the damage. For example: "
+                   "node_fatal(\"log file %s is damaged at offset %llu\", ...).")
+
+
+def _check_wording(c: Any, is_right: bool, expected: str, hint: str) -> None:
+    """Checks node 1's last message. Wording never costs points, so a check
+    that has points only prints a note."""
+    observed = f"'{c.last_words(1)}'"
+    if not c.spec.graded:
+        c.check(is_right, expected, observed, node=1, hint=hint)
+    elif not is_right and not c.proxy.advice:
+        c.proxy.advice.append(f"expected {expected}, but it printed {observed}. "
+                              "This costs no points")
 
 
 @test("A flipped bit in the first or a middle record is detected", part="A",

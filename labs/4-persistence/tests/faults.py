@@ -13,8 +13,8 @@ from .install import matches
 from .seat import Seat, sit, sit_again
 from .snapshot import _lose_snapshot
 from .words import (ALONE, CALM, COMPACT, DISK, DURABLE, HELD, KEPT,
-                    SLOW_US, SOON_S, back, beginning, commands, has_all,
-                    latest_life, leads, leads_again, nothing_left,
+                    SLOW_US, SOON_S, _violating, back, beginning, commands,
+                    has_all, latest_life, leads, leads_again, nothing_left,
                     snapshot_soon, state_of, states_kept, take_snapshot, write)
 
 FILES = {**CALM, "segment_bytes": 4096}
@@ -34,8 +34,9 @@ async def sit_after_fault(c: Any, *seats: int) -> List[Seat]:
                              "message", rule=DISK)
     await c.power_cut(1)
     await c.disk.set(1, fail_at=0, full=ROOM)
-    await c.start(1)
-    return await sit(c, *seats)
+    with _violating(c, "restarts"):
+        await c.start(1)
+        return await sit(c, *seats)
 
 
 async def said(c: Any, seat: Seat, method: int, **fields: Any
@@ -365,7 +366,7 @@ async def overtaken_pieces(c):
             expected="the log has entries 1 to 4, because node 1 replied "
                      "that it needs no snapshot of those entries",
             observed="some of these entries are "
-            "missing")
+            "missing", violates="durable")
     await two.give(5, 0, 0, [(5, one) for one in held[:4]])
     data, old = state_of(held), state_of(held[:8])
     for last, part, offset, wanted in (

@@ -35,7 +35,7 @@ async def matches(c: Any, seat: Seat, term: int, index: int, entry_term: int,
             expected=f"the log {'has' if wanted else 'does not have'} entry "
                      f"{index} of term {entry_term}: {why}",
             observed="the entry is missing" if wanted else "the log has that "
-            "entry", rule=rule)
+            "entry", rule=rule, violates="match-true" if wanted else "")
 
 
 def restores(c: Any) -> List[int]:

@@ -257,7 +257,7 @@ class Leader:
             expected=f"node 1 has all entries up to {self.stored} in its log "
                      "or its snapshot, because it acknowledged them",
             observed="some of these "
-            "entries are missing", node=1)
+            "entries are missing", node=1, violates="durable")
 
     async def restart(self) -> None:
         """The power fails. Node 1 starts, and has all that it has promised."""
@@ -275,7 +275,7 @@ class Leader:
                                 "either the previous one or the new one, and "
                                 "the log after it", node=1,
                 observed=f"node 1 refused to start: '{c.last_words(1)}'",
-                rule=DISK if self.may_end else DURABLE)
+                rule=DISK if self.may_end else DURABLE, violates="restarts")
         self.two, self.three = seats
         self.may_end = False
         await self.check_promises()

@@ -10,7 +10,7 @@ import conclave
 from conclave import Failure, Frame, Method
 from conclave.language.seat import ErrorReply
 
-from .words import DAMAGE, HELD, SOON_S
+from .words import DAMAGE, HELD, SOON_S, _violating
 
 REFUSALS = 200  # in one transfer, a heartbeat interval apart
 
@@ -139,8 +139,9 @@ async def sit(c: Any, *seats: int) -> List[Seat]:
 async def sit_again(c: Any, *seats: int) -> List[Seat]:
     """Node 1 loses its power and starts; the seats are taken anew."""
     await c.power_cut(1)
-    await c.start(1)
-    return await sit(c, *seats)
+    with _violating(c, "restarts"):
+        await c.start(1)
+        return await sit(c, *seats)
 
 
 async def sit_or_refused(c: Any, *seats: int) -> List[Seat]:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Awaitable, Dict, Optional
 
-from conclave import Cluster, test
+from conclave import Cluster, Method, test
 
+from .faults import said
 from .leader import FILLER, ROOM, Leader, Transfer, filled_state
 from .seat import sit_or_refused
 from .words import CALM, DISK, TAKEN, nothing_left, states_kept
@@ -175,13 +176,18 @@ async def two_halves(lead: Leader, n: int) -> None:
 
 
 async def _start_with_fault(lead: Leader, fault: Fault) -> bool:
-    """Returns whether the node starts. If so, it has all that it promised."""
+    """Returns whether the node starts and replies, which it need not do if the
+    fault has hit its first write. If so, it has all that it promised."""
     seats = await with_fault(lead, fault, sit_or_refused(lead.c, 2, 3))
-    if seats:
-        lead.two, lead.three = seats
-        lead.c.may_give_up(1)
-        await lead.check_promises()
-    return bool(seats)
+    if not seats:
+        return False
+    lead.two, lead.three = seats
+    lead.c.may_give_up(1)
+    if not await said(lead.c, lead.three, Method.APPEND_ENTRIES, term=1,
+                      leader=3):
+        return False
+    await lead.check_promises()
+    return True
 
 
 async def failed_start(lead: Leader, fault: Fault, dies_at: int = 0) -> None:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import random
 import struct
-from typing import (Any, Awaitable, Callable, Dict, Iterable, List, Sequence,
-                    Tuple)
+from typing import (Any, Awaitable, Callable, Dict, Iterable, Iterator, List,
+                    Sequence, Tuple)
 
-from conclave import RESTORE, SNAPSHOT, START, Failure
+from conclave import RESTORE, SNAPSHOT, START, Cluster, Failure
 
 # A node that is its whole cluster, and leads soon after it has started.
 ALONE = {"heartbeat_ms": 20, "election_min_ms": 40, "election_max_ms": 80,
@@ -49,6 +50,25 @@ TAKEN = "labs/4-persistence/snapshot.h, await_snapshot_take"
 INSTALL = "Raft paper, Figure 13, InstallSnapshot RPC"
 
 
+def _blame(error: BaseException, rule: str) -> None:
+    if isinstance(error, Failure) and not error.violates:
+        error.violates = rule
+
+
+@contextlib.contextmanager
+def _violating(c: Cluster, rule: str) -> Iterator[None]:
+    """Any failure in the block violates this safety rule. That includes a
+    node's exit, which the runner reports by cancelling the test."""
+    try:
+        yield
+    except Failure as failure:
+        _blame(failure, rule)
+        raise
+    finally:
+        if c.trouble.done():
+            _blame(c.trouble.result(), rule)
+
+
 # Nodes that are alone
 
 async def leads(c: Any, node: int = 1, limit_s: float = SOON_S) -> None:
@@ -81,10 +101,11 @@ async def write(c: Any, commands: Iterable[bytes], node: int = 1) -> None:
 
 async def leads_again(c: Any, node: int = 1) -> None:
     """A node that was killed starts, and leads."""
-    await c.start(node)
-    if c.proxy.name == "sim":   # to wait costs less there than to ask
-        await c.sleep(ALONE["election_max_ms"])
-    await leads(c, node)
+    with _violating(c, "restarts"):
+        await c.start(node)
+        if c.proxy.name == "sim":   # to wait costs less there than to ask
+            await c.sleep(ALONE["election_max_ms"])
+        await leads(c, node)
 
 
 async def back(c: Any, node: int = 1) -> None:
@@ -208,7 +229,14 @@ async def has_book(c: Any, node: int, book: Sequence[bytes], why: str) -> None:
 
 async def has_promised(c: Any, node: int) -> None:
     """A node's machine comes to be that of all commands that take effect."""
-    await _has(c, node, c.log.commands, "all acknowledged commands")
+    with _violating(c, "durable"):
+        await _has(c, node, c.log.commands, "all acknowledged commands")
+
+
+async def _has_kept(c: Cluster, book: Sequence[bytes], why: str) -> None:
+    """has_book for node 1, which has restarted since it stored the commands."""
+    with _violating(c, "durable"):
+        await has_book(c, 1, book, why)
 
 
 async def _has(c: Any, node: int, wanted: Callable[[], Sequence[bytes]],
@@ -299,7 +327,8 @@ async def commit_past_tail(c: Any, name: str, among: Sequence[int]) -> None:
 
 async def everyone_back(c: Any, name: str) -> None:
     """All start, agree on one more command, and have all of them."""
-    await c.start()
+    with _violating(c, "restarts"):
+        await c.start()
     await c.log.commit(name.encode())
     await has_all(c, list(c.nodes))
 

@@ -1,4 +1,4 @@
-"""Lab 5: checks without points of what followers and deposed leaders do."""
+"""Lab 5: step checks of what followers and deposed leaders do."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from conclave import Cluster, follow, leads
 from conclave.language.client import describe_reply
 
 from . import text
+from ._harm import unsafe_if_wrong
 from ._steps import _COMPACTING, _miss_entries, _step
 from .stalls import STALLED
 from .words import (BRISK, REFUSALS, equal_states, leader, others, same_place,
@@ -77,7 +78,8 @@ async def get_at_old_leader(c: Cluster) -> None:
     reply = await read
     c.check(reply == b"new" or word_of(reply) in REFUSALS, node=old,
             expected="GET x returns 'new', or is refused",
-            observed=f"node {old} returned {describe_reply(reply)}")
+            observed=f"node {old} returned {describe_reply(reply)}",
+            violates=unsafe_if_wrong(c, b"new", reply))
 
 
 @_step("5a", "B", "A received snapshot replaces the time and the last version",
@@ -121,6 +123,8 @@ async def own_confirmation(c: Cluster) -> None:
         await two.answer(frame)
     await c.sleep(100)
     c.check(not second.done(), node=1, observed="node 1 answered it",
-            expected="the second read waits for replies to later requests")
+            expected="the second read waits for replies to later requests",
+            violates="" if not second.done() or word_of(second.result())
+            else "confirmed")
     await two.release()
     await asyncio.gather(first, second)

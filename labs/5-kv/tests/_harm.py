@@ -44,8 +44,12 @@ def charge_refusal(c: Cluster, node: int, command: str, reply: Any) -> None:
 def unsafe_if(c: Cluster, is_harm: bool) -> str:
     """The argument `violates` for a check that can see a wrong value stored.
     A test without prerequisites also runs before GET is written."""
-    counts = c.spec.graded and c.spec.needs
-    return "one-store" if is_harm and counts else ""
+    return "one-store" if is_harm and c.spec.needs else ""
+
+
+def unsafe_if_wrong(c: Cluster, wanted: Any, found: Any) -> str:
+    """The same for a reply to GET or MGET."""
+    return unsafe_if(c, is_wrong_value(wanted, found))
 
 
 def is_wrong_value(wanted: Any, found: Any) -> bool:
@@ -61,8 +65,7 @@ def is_wrong_value(wanted: Any, found: Any) -> bool:
 
 def check_value(c: Cluster, key: str, wanted: bytes, found: Any) -> None:
     """Checks the reply to a GET."""
-    c.check(found == wanted,
-            violates=unsafe_if(c, is_wrong_value(wanted, found)),
+    c.check(found == wanted, violates=unsafe_if_wrong(c, wanted, found),
             expected=f"GET {key} returns {describe_reply(wanted)}, the last "
                      "value written",
             observed=f"it returned {describe_reply(found)}")

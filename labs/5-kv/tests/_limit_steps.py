@@ -1,4 +1,4 @@
-"""Lab 5: checks without points for requirements that no reply shows."""
+"""Lab 5: step checks for requirements that no reply shows."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lab 5: checks without points for reads that bypass the log."""
+"""Lab 5: step checks for reads that bypass the log."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from conclave.common.failure import shows_harm
 from conclave.common.resp import encode_command
 from conclave.language.client import describe_reply
 
+from ._harm import unsafe_if_wrong
 from ._steps import _LOCK_MS, _no_asks, _step
 from .reads import any_reads
 from .stalls import EXPIRED, RESTARTED, STALLED, stalled
@@ -71,7 +72,8 @@ async def reads_while_keys_expire(c: Cluster) -> None:
             slowest_ms = max(slowest_ms, c.now_ms() - began_ms)
             c.check(value is None, observed=describe_reply(value), node=node,
                     expected=f"'key {gone}' is gone, because it expired "
-                             "before the read began")
+                             "before the read began",
+                    violates=unsafe_if_wrong(c, None, value))
             _check_lock(c, node, left_ms)
     finally:
         renewing.cancel()
@@ -159,4 +161,5 @@ async def lone_leader_waits(c: Cluster) -> None:
     found = await client.get("x")
     with shows_harm():
         c.check(found == b"19", expected="GET x returns '19'",
-                observed=repr(found))
+                observed=repr(found),
+                violates=unsafe_if_wrong(c, b"19", found))

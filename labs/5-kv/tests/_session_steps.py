@@ -1,4 +1,4 @@
-"""Lab 5: the checks without points of part D."""
+"""Lab 5: the step checks of part D."""
 
 from __future__ import annotations
 

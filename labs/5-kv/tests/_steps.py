@@ -1,4 +1,4 @@
-"""Lab 5: checks without points, which use only the commands written so far."""
+"""Lab 5: step checks, which use only the commands written so far."""
 
 from __future__ import annotations
 
@@ -29,6 +29,7 @@ def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any],
                                                                      Any]:
     return test(title, part=part, points=0, graded=False,
                 rule=f"labs/5-kv/README.md, Task {task}",
+                needs=() if task == "1a" else "sets_and_gets",
                 **{"nodes": 1, "config": ALONE, **spec})
 
 
@@ -126,6 +127,22 @@ async def reads_in_order(c: Cluster) -> None:
                       ("SET", "a", b"2\0"),
                       ("GETM", "a"), ("SET", "b", b"")])
     await store.send([("GET", key) for key in "abc"])
+
+
+@_step("1b", "A", "A write that is not implemented yet changes nothing",
+       hint="Reply with KV_NOTHING to every write that you do not execute, "
+            "and do not use its keys. It may have none.")
+async def other_writes_answered(c: Cluster) -> None:
+    """Each write would change no key in a finished store either. Any reply is
+    accepted."""
+    await leader(c)
+    await says(c, 1, b"OK", "SET", "a", "word")
+    for words in (("DEL", "b"), ("INCR", "a"), ("APPEND", "a", ""),
+                  ("CAS", "a", 999, "x"), ("PEXPIRE", "b", HOUR_MS),
+                  ("SESSION",)):
+        await c.cmd(1, *words)
+        await says(c, 1, b"word", "GET", "a", rule=c.spec.rule)
+        await says(c, 1, None, "GET", "b", rule=c.spec.rule)
 
 
 @_step("2a", "A", "MGET, EXISTS and DBSIZE count every key",

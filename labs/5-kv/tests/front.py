@@ -83,7 +83,8 @@ async def in_turn(c):
     await task
     c.check(replies == [b"OK", b"new", 1],
             expected="three replies in this order: OK, the value 'new', and "
-                     "the number 1", observed=f"{replies!r}", node=1)
+                     "the number 1", observed=f"{replies!r}", node=1,
+            violates=_harm.unsafe_if_wrong(c, b"new", replies[1]))
 
 
 @test("Concurrent connections each get correct replies", part="B",

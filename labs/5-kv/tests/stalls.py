@@ -70,6 +70,11 @@ class Ask(NamedTuple):
     def text(self) -> str:
         return ", ".join(map(describe, self.commands))
 
+    def _violates(self, c: Cluster, reply: Any) -> str:
+        """The safety rule that a reply with a wrong value violates."""
+        is_get = self.commands[-1][0] in ("GET", "MGET")
+        return _harm.unsafe_if_wrong(c, self.wanted, reply) if is_get else ""
+
     def hint(self) -> str:
         return _READ_HINT if self.is_read() else _WRITE_HINT
 
@@ -150,7 +155,8 @@ class Stalls:
                     expected=f"{ask.text()} gets an error or no reply as long "
                              f"as {stall}", hint=GIVING_UP_HINT,
                     observed="node 1 returned "
-                    + describe_reply(task.result()))
+                    + describe_reply(task.result()),
+                    violates=ask._violates(self.c, task.result()))
             task.cancel()
 
     async def elect(self) -> None:
@@ -207,7 +213,8 @@ class Stalls:
                     False, expected=f"{one.text()} gets no reply as long as "
                                     f"{stall}",
                     observed="node 1 returned "
-                    + describe_reply(task.result()), node=1, hint=one.hint())
+                    + describe_reply(task.result()), node=1, hint=one.hint(),
+                    violates=one._violates(self.c, task.result()))
 
     async def _reply_to(self, one: Ask) -> Any:
         reply = await self._send(one)
@@ -289,7 +296,8 @@ class Stalls:
                 isinstance(reply, RespError), node=1, hint=hint,
                 expected=f"{one.text()} returns an error, because its wait "
                          "was cancelled",
-                observed=f"node 1 returned {describe_reply(reply)}")
+                observed=f"node 1 returned {describe_reply(reply)}",
+                violates=one._violates(self.c, reply))
 
     def _check_answer(self, one: Ask, reply: Any) -> None:
         if reply is _GAVE_UP:
@@ -300,7 +308,8 @@ class Stalls:
                 is_so(one.wanted, reply, error), node=1, hint=one.hint(),
                 subject=subject_of(one.commands[-1]),
                 expected=f"{one.text()} returns {in_words(one.wanted)}",
-                observed=f"node 1 returned {describe_reply(reply)}")
+                observed=f"node 1 returned {describe_reply(reply)}",
+                violates=one._violates(self.c, reply))
 
     async def depose(self, may_answer: bool = False) -> None:
         """Node 1 hears of a later term, and all who wait are refused. It
@@ -351,7 +360,8 @@ class Stalls:
             self.c.check(
                 word_of(reply) in words, node=1, rule=ANSWERS,
                 expected=f"{one.text()} returns {' or '.join(words)}: "
-                + why, observed=f"node 1 returned {describe_reply(reply)}")
+                + why, observed=f"node 1 returned {describe_reply(reply)}",
+                violates=one._violates(self.c, reply))
 
     def _check_truthful(self, one: Ask, reply: Any, term: int) -> None:
         """Once a write's entry is sent, the only true refusal is LOST."""
@@ -363,7 +373,7 @@ class Stalls:
             for entry in msg["entries"])
         self.c.check(
             not was_sent, node=1, rule=ANSWERS,
-            violates="one-store" if self.c.spec.graded else "",
+            violates="one-store",
             expected=f"{one.text()} returns LOST if node 1 stops waiting: a "
                      "follower that was sent the entry may still commit it",
             observed=f"node 1 returned {describe_reply(reply)}",

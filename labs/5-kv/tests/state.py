@@ -261,7 +261,8 @@ async def snapshot(c):
                          f"{before[wrong[0]]!r} before and returns "
                          f"{after[wrong[0]]!r} now" if wrong else "",
                 hint="The snapshot must hold the value and the version of "
-                     "every key.")
+                     "every key.",
+                violates="state")
         version = await version_of(c, one, "later", b"y")
         c.check(version == newest, expected="the key written after the "
                                             "snapshot still has version "

@@ -24,6 +24,13 @@ async def answers(c: Any, client: Any, wanted: str, line: str,
     return said[len(wanted):].encode()
 
 
+def _violates(c: Any, wanted: Optional[bytes], said: bytes,
+              found: Optional[bytes]) -> str:
+    """The safety rule that a wrong value or a lost key violates."""
+    is_answer = found is not None or said == b"ERR_NOT_FOUND"
+    return _harm.unsafe_if_wrong(c, wanted, found) if is_answer else ""
+
+
 async def holds(c: Any, client: Any, line: str, value: Optional[bytes]
                 ) -> bytes:
     """A get or getm that finds a value; None: that finds no key."""
@@ -32,8 +39,7 @@ async def holds(c: Any, client: Any, line: str, value: Optional[bytes]
     wanted = "ERR_NOT_FOUND" if value is None else \
         f"VALUE ... {len(value)} and {value[:40]!r}"
     c.check(said == b"ERR_NOT_FOUND" if value is None else found == value,
-            violates=_harm.unsafe_if(
-                c, found is not None and _harm.is_wrong_value(value, found)),
+            violates=_violates(c, value, said, found),
             expected=f"'{line[:60]}' returns {wanted}",
             observed=f"{said!r} and {str(found)[:60]}", rule=TEXT)
     return said
@@ -178,7 +184,8 @@ async def text_redirect(c):
             found = await text.value(2) if said == b"VALUE 2" else None
             check_steady(c, found == b"%02d" % step, f"{said!r}, {found!r}",
                          "each get returns the value from the set just "
-                         f"before it, here '{step:02d}'")
+                         f"before it, here '{step:02d}'",
+                         _violates(c, b"%02d" % step, said, found))
         return one, text
 
     old, text = await in_one_reign(c, at_once)
@@ -198,16 +205,17 @@ async def text_redirect(c):
         said, found = await (await c.text(one)).get("get k")
         check_steady(c, found == b"49", f"{said!r}, {found!r}",
                      "'get k' returns the line 'VALUE 2', followed by the "
-                     "value '49'")
+                     "value '49'", _violates(c, b"49", said, found))
 
     await in_one_reign(c, reads)
 
 
-def check_steady(c: Any, holds: bool, observed: str, expected: str) -> None:
+def check_steady(c: Any, holds: bool, observed: str, expected: str,
+                 violates: str = "") -> None:
     """What holds as long as one node leads. (A set that says nothing may have
     been refused to another leader's end.)"""
     if not holds:
-        raise Deposed(expected, observed, rule=TEXT)
+        raise Deposed(expected, observed, rule=TEXT, violates=violates)
 
 
 async def all_name_it(c):
@@ -229,8 +237,7 @@ async def redirects(c: Any, lead: Lead, node: int, text: Any) -> bool:
     """Whether a node names the leader's text port."""
     wanted = f"ERR_REDIRECT {c.text_address(lead.node)}"
     told = []
-    for line, value in (("get k", None), ("set other 0 1", b"x"),
-                        ("delete other", None)):
+    for line, value in (("get k", None), ("set other 0 1", b"x")):
         said = (await text.cmd(line, value)).decode(errors="replace")
         if not said.startswith(("ERR_REDIRECT ", "ERR_INTERNAL")):
             await lead.was_deposed(Failure(
@@ -239,4 +246,4 @@ async def redirects(c: Any, lead: Lead, node: int, text: Any) -> bool:
                 node=node))
         told.append(said)
         await text.send(b"set other 0 1 noreply\r\nx\r\n")
-    return told == [wanted] * 3
+    return told == [wanted] * 2

@@ -224,7 +224,7 @@ async def version_of(c: Any, node: int, key: str, value: bytes) -> int:
             and isinstance(reply[1], int) and reply[1] > 0,
             expected=f"GETM {key} returns {value!r} and a version",
             observed=f"node {node} returned {reply!r}", rule=VERSIONS,
-            violates=_harm.unsafe_if(c, _harm.is_wrong_value(value, found)),
+            violates=_harm.unsafe_if_wrong(c, value, found),
             node=node)
     return reply[1]
 

@@ -43,7 +43,9 @@ async def drawn_requests(c):
                              f"{'' if fits else 'not '}there",
                     observed="the reply was "
                              f"'{'success' if msg['success'] else 'refused'}' "
-                             f"with term {msg['term']}")
+                             f"with term {msg['term']}",
+                    violates="match-true" if fits and prev and not msg["success"]
+                    else "")
             if not fits:
                 continue
             for index, entry in enumerate(sent, prev):
