@@ -5,8 +5,8 @@ solution/bugs/N-name/survivors.md:
   - NAME `FILE FUNCTION: CHANGE` CLASS: REASON
 
 With --course or --chapter, the solution ends at each deadline's last step, and
-only the tests that can cost points there run. Further explanations then go
-into a file that names the step, such as survivors-2c.md.
+a mutant must lose points there, or fail a check that gives advice. Further
+explanations go into a file that names the step, such as survivors-2c.md.
 
 The exit status is 1 for an unexplained survivor, an outdated explanation, or a
 mutant without a verdict. An interrupted run resumes until the kit changes.

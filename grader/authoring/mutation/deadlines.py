@@ -19,7 +19,7 @@ from .. import deadline_solution
 
 
 class Deadline(NamedTuple):
-    course: Course             # with only the tests that can cost points
+    course: Course             # with the tests that cost points, and advice
     through: str               # the label of its last step
     previous: str              # the same for its previous deadline, or ""
     steps: Mapping[str, Task]  # by directory, where each unfinished lab ends
@@ -43,8 +43,8 @@ def of_course(root: pathlib.Path, path: pathlib.Path, courses: Sequence[Course]
             continue
         steps = deadline_solution.last_steps(root, plan, section, sections)
         through = steps.get(lab.folder, required[-1]).label
-        tests = tuple(test for test in sections[title].tests
-                      if test.points or test.safety)
+        tests = tuple(test for test in lab.with_checks(sections[title].tests)
+                      if test.points or test.safety or test.advisory)
         key = syllabus.digest(plan) + str([step.id for step in steps.values()])
         found[title] = Deadline(
             Course(lab, tests), through, previous.get(lab.name, ""), steps,

@@ -53,7 +53,9 @@ class Deadlines(unittest.TestCase):
                          {mutant.file for mutant in second.mutants.values()})
         for deadline in self.deadlines:
             for test in deadline.course.tests:
-                self.assertFalse(test.advisory, test.name)
+                self.assertTrue(test.graded or test.advisory, test.name)
+        self.assertTrue(any(test.advisory
+                            for test in self.of_kv[3].course.tests))
         self.assertTrue(any(test.paid_earlier
                             for test in self.of_kv[3].course.tests))
 
