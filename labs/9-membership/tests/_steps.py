@@ -71,9 +71,11 @@ async def log_is_not_rescanned(c: Cluster) -> None:
 async def may_lead_is_called(c: Cluster) -> None:
     """A spare node hears no leader. The skeleton's members_may_lead already
     returns false for it."""
-    with c.hint(c._if_own("2-election", "Lab 2 must call members_may_lead before each "
-                          "election (step election/5c). ")
-                + "members_may_lead must return false for a spare node."):
+    in_election = c._if_own(
+        "2-election", "Lab 2 must call members_may_lead before each election "
+        "(step election/5c). ")
+    with c.hint(f"{in_election}members_may_lead must return false for a spare "
+                "node."):
         await spare_waits(c)
 
 
@@ -88,30 +90,31 @@ async def voters_are_counted(c: Cluster) -> None:
 
     async def receive_voters(*ids: int) -> None:
         log, term = two.log, TERM + two.term
-        await two.give(term, len(log), log[-1][0] if log else 0, [(term, entry(*ids))])
+        await two.give(term, len(log), log[-1][0] if log else 0,
+                       [(term, entry(*ids))])
 
-    in_election = c._if_own("2-election", "Lab 2 must count only the votes of "
-                            "members_voters(), also its own (step election/5c).")
-    in_majorities = c._if_own(
-        "3-replication", "Lab 3 must count only members_voters(), for the commit index and "
-        "in await_leadership. ") + c._if_own("6-lease", "lease_holds must count only voters.")
+    in_election = c._if_own(
+        "2-election", "Lab 2 must count only the votes of members_voters(), "
+        "which may not include the candidate (step election/5c).")
+    in_replication = c._if_own(
+        "3-replication", "Lab 3 must count only members_voters(), which may "
+        "not include the leader, for commits and in await_leadership. ")
+    in_lease = c._if_own("6-lease", "lease_holds must count only voters.")
     await receive_voters(1, 2, 3)
     with c.hint(in_election):
         await elects(c, seats, {1, 2, 3})
-    with c.hint(in_majorities):
+    with c.hint(in_replication + in_lease):
         await serves(c, seats, {1, 2, 3})
     removal = len(two.log) + 1
     await receive_voters(2, 3)
-    three.holding = True    # The removal stays uncommitted, so node 1 keeps leading.
+    three.holding = True
     with c.hint(in_election):
         await elects(c, seats, {2, 3})
     await c.sleep(c.config["election_min_ms"])
     c.check(c.log.reached(1) < removal, node=1,
-            expected=f"entry {removal} is not committed: the voters are [2, 3], and only "
-                     "nodes 1 and 2 have it",
-            observed="node 1 applied it",
-            hint=c._if_own("3-replication", "Lab 3 must count the leader's own copy only "
-                           "if the leader is a voter."))
+            expected=f"entry {removal} is not committed: the voters are "
+                     "[2, 3], and node 3 has not acknowledged it",
+            observed="node 1 applied it", hint=in_replication)
 
 
 @_step("2", "A node campaigns as its current log says", **_FOLLOWER)
