@@ -125,13 +125,17 @@ class JsonReport(Report):
         if not explained.problem:
             explained = self._unexplained(grade, tests, has_verdict)
         measured = [test for test in tests if test.evidence.figures]
+        tally = f"{sum(test.passed for test in tests)} of " \
+                f"{summary.plural(len(tests), 'test')} passed"
+        last = self._last_failure(grade)
+        if last and last.test.stack != lab.counted.stack:  # other code
+            tally += f" {summary.stack_name(lab, lab.counted.stack)}"
         return dataclasses.replace(
             explained, plot=measured[0].evidence.plot if measured else "",
             figures="\n".join(f"Result: {test.observed}" for test in measured
                               if test.passed).splitlines(),
             passed=_verdicts(lab) if has_verdict else {}, builds=builds,
-            tally=f"{sum(test.passed for test in tests)} of "
-                  f"{summary.plural(len(tests), 'test')} passed",
+            tally=tally,
             warnings=[*grade.notes, *grade.warnings] if builds else [],
             table=[*summary.table(grade),
                    *(summary.remarks(grade) if grade.stopped

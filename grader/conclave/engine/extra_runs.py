@@ -1,8 +1,8 @@
 """Runs that a local grade adds, only to explain the failure that it reports.
 
-They look for a shorter run with the same failure, and for a failing check
-without points. They are limited by counts, so every machine shows the same.
-No status and no score depends on them.
+They look for a shorter run with the same failure, for a failing check without
+points, and for the lab that has the bug. They are limited by counts, so every
+machine shows the same. No status and no score depends on them.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Callable, List, Optional, Sequence, Tuple, TypeVar
 
+from ..common.failure import GraderError
 from ..course import causes, tasks
 from ..course.results import LabResult, TestResult
 from ..course.spec import EXPLORATION, SIM, Test
@@ -101,6 +102,27 @@ def first_failing(trials: Sequence[Trial]) -> Optional[TestResult]:
         return None
 
     return _in_worker(search) if trials else None
+
+
+def verdicts(trials: Sequence[Trial], max_failures: int) -> List[bool]:
+    """Whether each trial passes, until so many have failed. Raises GraderError
+    if one of them has no verdict."""
+    def run() -> Optional[List[bool]]:
+        found: List[bool] = []
+        for trial in trials:
+            result = workers.run(replace(trial, brief=True, any_failure=True,
+                                         html=None, trace=False))
+            if not result.counts:
+                return None
+            found.append(result.passed)
+            if found.count(False) == max_failures:
+                break
+        return found
+
+    passed = _in_worker(run)
+    if passed is None:
+        raise GraderError(f"{trials[0].name} could not be repeated")
+    return passed
 
 
 def _in_worker(function: Callable[[], _Value]) -> Optional[_Value]:

@@ -33,9 +33,14 @@ def is_supplied(root: pathlib.Path, lab_folder: str) -> bool:
 def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
     """Where the reference of a lab is; None if it is not here. WrongMachine
     says that it is, and of no use."""
+    return directory_of(root, lab.folder)
+
+
+def directory_of(root: pathlib.Path, lab_folder: str) -> Optional[pathlib.Path]:
+    """Like folder(), for a name such as "2-election"."""
     if (root / "solution").is_dir():
-        return root / "solution" / lab.folder
-    path = root / HANDED_OUT / lab.folder
+        return root / "solution" / lab_folder
+    path = root / HANDED_OUT / lab_folder
     if sources.glob(path, "*.c"):
         return path
     if not any(path.glob("*" + OBJECT)):
@@ -45,8 +50,8 @@ def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
     mine = architecture.native().name
     if mine not in built:
         raise WrongMachine(
-            f"{HANDED_OUT}/{lab.folder} was compiled for "
+            f"{HANDED_OUT}/{lab_folder} was compiled for "
             f"{' and '.join(sorted(built))}, but this machine is {mine}: ask "
             "your instructor for source files or for matching objects, or "
-            f"remove {HANDED_OUT}/{lab.folder} to grade without it")
+            f"remove {HANDED_OUT}/{lab_folder} to grade without it")
     return built[mine]

@@ -1,0 +1,99 @@
+"""Finds the earlier lab that makes a local grade's reported test fail.
+
+The test is repeated with the reference solution in place of the student's
+earlier labs. Other code has other timing, so one pass may be luck: a lab is
+named only if the failure recurs with other seeds, and only on the student's
+earlier labs. No status and no score depends on the result.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import pathlib
+import tempfile
+from dataclasses import replace
+from typing import Callable, List, Sequence
+
+from ..common.failure import GraderError
+from ..course.results import Grade
+from ..course.spec import SIM
+from ..reports.telling import reported
+from ..submissions.build import Builder
+from ..submissions.mixed import MixedBuild
+from ..submissions.submission import BadSubmission
+from . import explore, extra_runs
+from .trial import Trial
+
+# The student's labs must fail RECURRENCES times within MAX_RUNS further runs.
+# The reference solution must then pass MARGIN times as many runs as that took.
+RECURRENCES, MAX_RUNS, MARGIN = 3, 16, 4
+_RUNS_PER_TEST = 4  # A further run has this fraction of the test's seeds.
+
+
+def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
+        live: Callable[[str], None]) -> None:
+    """Sets the failure's `culprit`, unless the experiment cannot be made."""
+    lab, failure = reported(grade) or (None, None)
+    if lab is None or failure is None or grade.interrupted or not lab.is_begun:
+        return
+    if failure.world != SIM or failure.verdict.ran_away or \
+            any(run.compile_errors for run in lab.runs):
+        return
+    recipe = builder.recipes.get((lab.name, failure.stack))
+    # A grade without diagnosis, such as an official one, records no scripts.
+    recorded = {(trial.name, trial.stack): trial for trial in trials
+                if trial.scripts and trial.world == SIM}
+    trial = recorded.get((failure.name, failure.stack))
+    if recipe is None or trial is None:
+        return
+    with contextlib.suppress(GraderError, BadSubmission, OSError), \
+            tempfile.TemporaryDirectory("-mixed", dir=builder.folder) as work:
+        build = MixedBuild(builder, recipe, pathlib.Path(work))
+        earlier = [name for name in build.solutions
+                   if name != lab.folder and build.differs(name)]
+        if earlier:
+            live(f"trying {failure.name} on the reference solution")
+            failure.culprit = _search(build, trial, earlier, lab.folder)
+
+
+def _search(build: MixedBuild, trial: Trial, earlier: Sequence[str],
+            current: str) -> str:
+    """The lab that probably has the bug, or "". The usual case, a bug in the
+    current lab, costs one run."""
+    node = build.node(earlier)
+    if not _passes(node, [trial]):
+        return ""
+    verdicts = extra_runs.verdicts(_further_runs(trial, MAX_RUNS), RECURRENCES)
+    if verdicts.count(False) < RECURRENCES:
+        return ""
+    further = _further_runs(trial, MARGIN * len(verdicts))
+    if not _passes(node, further):
+        return ""
+    runs = [trial, *further]
+    # Labs on which the current lab's solution works are probably correct.
+    if current in build.solutions and _passes(build.node([current]), runs):
+        return ""
+    # From the bottom up, because a solution may need all of the labs below it.
+    for count in range(1, len(earlier)):
+        if _passes(build.node(earlier[:count]), runs):
+            return earlier[count - 1]
+    return earlier[-1]
+
+
+def _further_runs(trial: Trial, count: int) -> List[Trial]:
+    """Runs of the same test with seeds that it has not used."""
+    spec = trial.spec
+    if spec.plan in explore.CRASHES:  # One seed selects many crash points.
+        return [replace(trial, seeds=spec.seeds,
+                        seed=explore.first_of(spec.plan, trial.seed + number))
+                for number in range(1, count + 1)]
+    seeds = math.ceil(max(trial.seeds, spec.seeds) / _RUNS_PER_TEST)
+    first = trial.seed + trial.seeds
+    return [replace(trial, seed=first + number * seeds, seeds=seeds)
+            for number in range(count)]
+
+
+def _passes(node: pathlib.Path, runs: Sequence[Trial]) -> bool:
+    on_node = [replace(run, binary=node) for run in runs]
+    return all(extra_runs.verdicts(on_node, max_failures=1))
