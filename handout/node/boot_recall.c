@@ -37,6 +37,7 @@ static bool is_new;           /* its store was empty then */
 static struct event recalled; /* the others have been asked */
 static int asking;            /* peers that are being asked */
 static bool (*await_prevote)(void); /* what else a candidate needs */
+static void (*watcher)(void);       /* see recall_watch */
 
 /* Adds what is known now. Committed entries are never taken back, so the later one
  * has the higher index. */
@@ -121,6 +122,8 @@ static int await_recall(void *arg, const struct rpc_request *request,
         put_bytes(reply, bytes_text("Recall: the body is not empty"));
         return RPC_FAILED;
     }
+    if (watcher)
+        watcher();
     put_u64(reply, promise->term);
     put_u64(reply, promise->index);
     put_u64(reply, promise->entry_term);
@@ -244,6 +247,11 @@ static int await_serving(void *arg, struct rpc_chain rest,
         return OK;
     }
     return await_next_server(rest, request, reply);
+}
+
+void recall_watch(void (*on_peer_start)(void))
+{
+    watcher = on_peer_start;
 }
 
 void recall_start(void)

@@ -23,4 +23,7 @@
 /* Called once, after prevote_start and before election_start. */
 void recall_start(void);
 
+/* Has a function called whenever a peer asks, which it does after each start. */
+void recall_watch(void (*on_peer_start)(void));
+
 #endif
