@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import math
-from typing import List, Tuple
+from typing import List, Optional, Tuple
 
 from conclave.demo.conditions import (
-    State, among, committed, later_term, logs_match, nobody_serves, not_printed,
-    on_majority, parted, printed, role, same_term, serves, uncommitted,
-    write_latency)
+    Entry, State, among, committed, later_term, logs_match, nobody_serves,
+    not_printed, on_majority, parted, printed, refuses_read, role, same_term,
+    serves, uncommitted, write_latency)
 from conclave.demo.lab import Column, LabDemo, Requirement, Step, Story
 from conclave_lab_5_kv.messages import entry_commands
 
@@ -51,19 +51,25 @@ def entry(data: bytes) -> List[Tuple[str, str]]:
     return found
 
 
-def _rival_conflicts(state: State) -> bool:
-    """Only the rival holds an entry of a later term at the index of blue."""
-    blue, last = (one.log[-1] for one in state.of("a rival"))
-    return last.index == blue.index and last.term > blue.term and \
-        sum(last in one.log for one in state.nodes.values()) == 1
+def _conflict(state: State, name: str) -> Optional[Entry]:
+    """The rival's entry of a later term that excludes a node's latest blue. If a
+    key has an expiry time, entries for the time may surround them."""
+    node, rival = state.of(f"{name} rival")
+    blues = [entry for entry in node.log if entry.text == "colour = blue"]
+    for entry in rival.log:
+        if blues and entry.index <= blues[-1].index and entry.term > blues[-1].term:
+            return entry
+    return None
+
+
+def _only_rival_conflicts(state: State) -> bool:
+    entry = _conflict(state, "a")
+    return sum(entry in node.log for node in state.nodes.values()) == 1
 
 
 def _rival_conflicts_with_committed(state: State) -> bool:
-    """The rival's disk still holds a later term at the index of blue."""
-    last = state.of("rival")[0].log[-1]
-    return any(one.index == last.index and one.term < last.term
-               and one.text == "colour = blue" and one.is_committed
-               for one in state.of("new")[0].log)
+    return _conflict(state, "new") is not None and \
+        committed("colour = blue", "new")(state)
 
 
 def _ends_with_own_no_op(state: State) -> bool:
@@ -118,11 +124,12 @@ _HALVES = Story("Two halves", [
     Step("@{leader} get colour",
          "The minority side cannot serve even a read, because it cannot know "
          "what the majority has written.",
-         [printed(r"\(error\)|node \d does not answer")]),
+         [refuses_read("leader")]),
     Step("kill {new}; sleep 3",
          "Node {new} has crashed, so neither side has a majority. No node "
          "can win an election, and no write can be committed.",
-         [role("new", "down"), nobody_serves]),
+         [role("new", "down"), role("b c d", "follower", "candidate", "down"),
+          nobody_serves]),
     Step("heal; wait",
          "The network has healed. Four nodes reach each other, and have "
          "elected node {new}.", [serves("new"), among("new", "b c d")]),
@@ -150,9 +157,9 @@ _FIGURE_8 = Story("Figure 8", [
          [role("leader", "down"), role("rival", "leader"),
           among("rival", "b c d")]),
     Step("",
-         "Only node {rival} has its new entry, at the same index as blue but "
-         "with a later term. Neither entry is committed.",
-         [_rival_conflicts, uncommitted("colour = blue", "leader a")]),
+         "Only node {rival} has its new entry, which has a later term than blue "
+         "and conflicts with it. Neither entry is committed.",
+         [_only_rival_conflicts, uncommitted("colour = blue", "leader a")]),
     Step("kill {rival}; heal; restart {leader}; resume {a}; wait",
          "Node {rival} has crashed, and node {leader} is back. Node {new} was "
          "elected, has copied blue to a majority, and has committed it.",

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pathlib
 from dataclasses import replace
 
-from conclave.demo.conditions import (later_term, logs_match, not_printed,
-                                      parted, printed, serves)
+from conclave.demo.conditions import (later_term, logs_match, parted, printed,
+                                      reads, refuses_read, role, serves)
 from conclave.demo.lab import Step, Story, find
 
 STORE = find(pathlib.Path(__file__).resolve().parents[1], "kv")
@@ -16,23 +16,26 @@ _CUT_OFF = Story("A read needs no message", [
          "Node {leader} is the leader. Each reply to its heartbeats is a "
          "promise not to vote for five seconds.",
          [printed("OK"), serves("leader"), logs_match("all")]),
-    Step("partition {leader}; @{leader} get colour",
-         "Node {leader} was cut off from all other nodes, and then served a "
-         "read. It held a lease, so it needed no message.",
-         [parted("leader"), printed('"blue"')]),
-    Step("wait",
-         "The others had to wait until their promises had ended. They have "
-         "now elected node {new}.",
-         [serves("new"), later_term("new", "first_term")]),
+    Step("partition {leader}; @{leader} get colour; heal",
+         "Node {leader} was cut off from all other nodes for a moment, and "
+         "still served a read. It held a lease, so it needed no message.",
+         [reads("blue")]),
+    # There is no pause before this read, because a leader that has stepped
+    # down would refuse it even with an endless lease.
+    Step("partition {leader}; wait; @{leader} get colour",
+         "Node {leader} was cut off again, and the others have elected node "
+         "{new}. A lease must end before that: right after the election, node "
+         "{leader} refused a read.",
+         [parted("leader"), serves("new"), later_term("new", "first_term"),
+          refuses_read("leader")]),
     Step("set colour green", "The new leader has accepted a write.",
          [printed("OK")]),
     Step("@{leader} get colour",
-         "Node {leader} still has blue, but does not return it: its lease "
-         "ended before the promises did.",
-         [printed(r"\(error\)|node \d does not answer"),
-          not_printed('"blue"')]),
+         "Node {leader} has missed that write, and does not return its stale "
+         "value.",
+         [refuses_read("leader")]),
     Step("heal", "The network has healed, and node {leader} has caught up.",
-         [logs_match("all")]),
+         [role("leader", "follower"), logs_match("all")]),
 ])
 
 # The lease is long enough to watch.

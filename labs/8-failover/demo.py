@@ -3,8 +3,8 @@ suspicion costs. WITH='active=1' has every member execute every request."""
 
 from __future__ import annotations
 
-from conclave.demo.conditions import (State, later_term, printed, role,
-                                      same_term, serves)
+from conclave.demo.conditions import (State, later_term, parted, printed, reads,
+                                      refuses_read, role, same_term, serves)
 from conclave.demo.lab import Column, LabDemo, Step, Story
 
 
@@ -13,6 +13,13 @@ def _all_have_joined(state: State) -> bool:
     servers = [node for node in state.nodes.values() if node.role != "monitor"]
     return all(node.role in ("primary", "backup") for node in servers) and \
         len({(node.term, node.columns["update"]) for node in servers}) == 1
+
+
+def _is_lost(state: State) -> bool:
+    """All nodes know the latest view, and none is a member of it."""
+    nodes = state.nodes.values()
+    return all(node.role in ("monitor", "none") and node.term for node in nodes) \
+        and same_term("all")(state)
 
 
 _EMPTY = Story("The primary crashes, and returns empty", [
@@ -33,27 +40,28 @@ _EMPTY = Story("The primary crashes, and returns empty", [
     Step("restart {leader}",
          "Node {leader} is back. Its state was only in memory, so it has "
          "joined as a new backup and received a copy of the state.",
-         [role("leader", "backup"), same_term("leader new")]),
+         [role("leader", "backup"), same_term("leader new"), _all_have_joined]),
 ], nodes=4)
 
 _WRONG = Story("A false suspicion", [
     Step("set colour blue", "Node {leader} is the primary.",
          [printed("OK"), role("leader", "primary"), _all_have_joined]),
-    Step("pause {leader}",
-         "Node {leader} is paused. The other nodes cannot tell that from a "
-         "crash.", [role("leader", "paused")]),
+    Step("partition {leader}",
+         "Node {leader} is cut off. The other nodes cannot tell that from a "
+         "crash.", [parted("leader")]),
     Step("wait", "It was reported as failed, and node {new} is the primary.",
          [role("new", "primary"), later_term("new", "first_term")]),
     Step("set colour green", "The others accept writes without it.",
          [printed("OK")]),
-    Step("resume {leader}",
-         "Node {leader} resumed, still believing that it was the primary. It "
-         "has now learned of the newer view.",
+    Step("@{leader} get colour",
+         "Node {leader} has missed that write, and does not answer from its own "
+         "stale state.", [refuses_read("leader")]),
+    Step("heal",
+         "The network has healed, and node {leader} has learned of the newer view.",
          [later_term("leader", "first_term"), role("leader", "backup", "none"),
           serves("new")]),
-    Step("@{leader} get colour",
-         "Its client reads green. An old primary cannot answer from its own "
-         "stale state.", [printed('"green"')], repeats=True),
+    Step("@{leader} get colour", "Its client now reads green.", [reads("green")],
+         repeats=True),
 ], nodes=4)
 
 DEMO = LabDemo(
@@ -68,5 +76,5 @@ DEMO = LabDemo(
              Column("held", field="commit", needs=44)],
     leader="primary", term="view", background=["Heartbeat", "View"],
     needs="the monitor and a member of its view are running and connected",
-    stories=[_EMPTY, _WRONG],
+    stories=[_EMPTY, _WRONG], is_lost=_is_lost,
     config={"detect_ms": 1000})   # a busy machine makes nobody look dead

@@ -12,13 +12,14 @@ import os
 import shlex
 import time
 from dataclasses import dataclass
-from typing import Any, Callable, Dict, Iterable, List, Optional, Set
+from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Set
 
 from ..common.resp import RespError
 from ..course.spec import Lab
 from ..observed import acts
+from ..observed._leaders import LeaderChecks
 from ..observed._running import ActsFile, RunningChecks
-from ..observed.frames import Frame
+from ..observed.frames import Frame, Method
 from ..observed.record import APPLY, Act, Violation
 from .client import Request
 from .cluster import DemoCluster, group_of
@@ -34,6 +35,8 @@ _OF_VOTES = "election", "persistence", "membership"
 _SUSPECTS = {
     "election-safety": _OF_VOTES,
     "vote-once": _OF_VOTES,
+    "vote-quorum": ("election", "membership"),
+    "leader-completeness": (*_OF_VOTES, "replication"),
     "apply-order": ("replication", "persistence"),
     "state-machine-safety": (*_OF_VOTES, "replication"),
 }
@@ -114,6 +117,7 @@ class Safety:
         demo: LabDemo,
         cluster: DemoCluster,
         on_alarm: Callable[[str], None],
+        own_labs: Callable[[int], Sequence[str]] = lambda node: (),
     ):
         self.alarm = ""
         self.is_load_disturbed = False  # another client may have its keys
@@ -121,10 +125,15 @@ class Safety:
         self._demo = demo
         self._cluster = cluster
         self._on_alarm = on_alarm
+        self._own_labs = own_labs  # that are not the reference solution's
         self._groups = {
             node: group_of(node, demo.group_size) for node in cluster.ids
         }
         self._checks = RunningChecks(self._groups)
+        self._leaders = {
+            group: self._leader_checks(group)
+            for group in self._groups.values()
+        }
         self._files = {
             node: ActsFile(cluster.folder.path / f"node-{node}" / acts.FILE)
             for node in cluster.ids
@@ -134,9 +143,39 @@ class Safety:
         self._typed = TypedWrites()
         self._checks_prompt = "kv" in lab.stages
 
+    def _leader_checks(self, group: int) -> LeaderChecks:
+        folder = self._cluster.folder
+        voters = {
+            node
+            for node in self._cluster.ids[: folder.nodes - folder.spares]
+            if self._groups[node] == group
+        }
+        can_change = self._demo.voters_in is not None
+        is_known = can_change or "membership" not in self._stages
+        return LeaderChecks(voters if is_known else None, can_change)
+
     def take_frame(self, frame: Frame) -> None:
-        if self._files:
+        group = self._groups[frame.frm]
+        if self._files and group == self._groups[frame.to]:
             self._report(self._checks.check_frame(frame))
+            if self._sees_elections():
+                self._report(self._leaders[group].check_frame(frame))
+
+    def _sees_elections(self) -> bool:
+        record = self._cluster.proxy.record
+        return record.has_every_frame(Method.REQUEST_VOTE)
+
+    async def take_commits(self, take_frames: Callable[[], None]) -> None:
+        """Checks the leaders against the entries that are applied by now."""
+        self.take_acts()
+        applied = [
+            (checks, checks.last_applied) for checks in self._leaders.values()
+        ]
+        is_settled = await self._cluster.settle()
+        take_frames()
+        for checks, entry in applied:
+            if entry and is_settled and self._sees_elections():
+                self._report(checks.check_commit(*entry))
 
     def take_acts(self) -> None:
         """Afterwards, the entries behind every reply so far have been seen."""
@@ -145,17 +184,20 @@ class Safety:
             self._report(self._checks.check_acts(node, done))
             for act in done:
                 if act.kind == APPLY:
-                    self._take_entry(self._groups[node], act)
+                    self._take_entry(node, act)
             process = self._cluster.nodes[node].process
             if process and process.ready.done() and file.shorten():
                 self._checks.skip_acts(node)
                 self._typed.applied(None)
 
-    def _take_entry(self, group: int, act: Act) -> None:
+    def _take_entry(self, node: int, act: Act) -> None:
+        group, voters_in = self._groups[node], self._demo.voters_in
         unseen = act.index - self._highest[group] - 1
         if unseen < 0:
             return
         self._highest[group] = act.index
+        named = voters_in(act.head) if voters_in else None
+        self._leaders[group].take_entry(node, act, named)
         if unseen:
             self._typed.applied(None)
         if unseen <= _MAX_UNSEEN and (
@@ -240,10 +282,15 @@ class Safety:
 
     def _grade(self, violation: Violation) -> str:
         suspects = _SUSPECTS.get(violation.rule, self._stages)
-        words = ["grader/grade"]
-        words += [name for name in self._stages if name in suspects]
+        labs = [name for name in self._stages if name in suspects]
+        own = [name for name in labs if name in self._own_labs(violation.node)]
+        return self.grade_command(own or labs, violation.node)
+
+    def grade_command(self, labs: Iterable[str], node: int = 1) -> str:
+        """The command that grades the code of a node."""
+        words = ["grader/grade", *labs]
         authors = self._cluster.folder.authors
-        author = authors[(violation.node - 1) % len(authors)]
+        author = authors[(node - 1) % len(authors)]
         path = os.path.relpath(author)
         if path != "labs":
             words += ["--submission", min(path, author, key=len)]

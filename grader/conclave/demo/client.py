@@ -172,6 +172,12 @@ class Follower:
         """The next write opens a new session."""
         self._session = 0
 
+    def reset(self) -> None:
+        """Drops what typed commands such as MULTI have left on the connections."""
+        self.close()
+        self.leave_session()
+        self._is_queueing = False
+
     async def _open_session(self) -> bool:
         if self._has_sessions and not self._session:
             opened = await self._insist(Request(["SESSION"]))

@@ -2,14 +2,18 @@
 
 A step's sentence is shown only once its conditions hold. Nodes are named as in
 the step's line: "leader", "a", "new", or by an id such as "4". Several nodes
-are separated by spaces.
+are separated by spaces. If a condition does not hold, the story reports the
+part of the state that the condition examines; for a plain function, the roles.
 """
 
 from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, List, Mapping, Set, Tuple
+from typing import Any, Callable, Dict, List, Mapping, Sequence, Set, Tuple
+
+from . import _observations as seen
+from .overview import Overview
 
 
 @dataclass(frozen=True)
@@ -31,6 +35,8 @@ class NodeState:
     serves: bool = False       # it is a confirmed leader, or needs none
     columns: Mapping[str, Any] = field(default_factory=dict)
     log: List[Entry] = field(default_factory=list)  # its last known entries
+    replies: Sequence[Any] = ()  # to `LabDemo.overview_commands`
+    has_crashed: bool = False    # it has exited by itself
 
 
 @dataclass
@@ -42,6 +48,9 @@ class State:
     cut: Set[Tuple[int, int]] = field(default_factory=set)  # (from, to)
     output: str = ""
     names: Mapping[str, int] = field(default_factory=dict)
+    overview: Overview = field(default_factory=Overview)
+    # The part of the output that nodes have sent, with the command of each.
+    replies: Sequence[Tuple[str, str]] = ()
 
     def ids(self, names: str) -> List[int]:
         """The nodes that are named; all of them for "all"."""
@@ -57,14 +66,41 @@ class State:
 Condition = Callable[[State], bool]
 
 
+@dataclass(frozen=True)
+class _Observing:
+    observe: Callable[[State], str]  # says what was observed instead
+    holds: Condition
+
+    def __call__(self, state: State) -> bool:
+        return self.holds(state)
+
+
+def shown_in_tables(holds: Condition) -> Condition:
+    """Marks a condition whose facts are in `LabDemo.overview`'s tables."""
+    return _Observing(seen.tables, holds)
+
+
 def printed(pattern: str, times: int = 1) -> Condition:
     """So many lines that the step printed start with a regular expression."""
-    return lambda state: len(re.findall(
-        f"^(?:{pattern})", state.output, re.MULTILINE)) >= times
+    return _Observing(seen.output, lambda state: len(re.findall(
+        f"^(?:{pattern})", state.output, re.MULTILINE)) >= times)
 
 
 def not_printed(pattern: str) -> Condition:
-    return lambda state: not printed(pattern)(state)
+    return _Observing(seen.output, lambda state: not printed(pattern)(state))
+
+
+def reads(value: str) -> Condition:
+    """The step has read this value, and never another one."""
+    right, wrong = printed(f'"{value}"'), printed(rf'"(?!{value}")|\(nil\)')
+    return _Observing(
+        seen.output, lambda state: right(state) and not wrong(state))
+
+
+def refuses_read(name: str) -> Condition:
+    """The step's read at this node has failed."""
+    return _Observing(seen.output, lambda state: printed(
+        rf"\(error\)|node {state.ids(name)[0]} does not answer")(state))
 
 
 def role(names: str, *roles: str) -> Condition:
@@ -111,38 +147,40 @@ def logs_match(names: str) -> Condition:
                  for entry in one.log}
         return not ends and end is not None and end.is_committed and \
             len(terms) == len(dict(terms))
-    return holds
+    return _Observing(seen.logs, holds)
 
 
 def uncommitted(text: str, names: str) -> Condition:
     """Exactly these nodes hold an uncommitted entry with the text."""
-    return lambda state: set(state.ids(names)) == {
+    return _Observing(seen.logs, lambda state: set(state.ids(names)) == {
         node for node, one in state.nodes.items()
         if any(entry.text == text and not entry.is_committed
-               for entry in one.log)}
+               for entry in one.log)})
 
 
 def committed(text: str, names: str) -> Condition:
     """Each of the nodes holds a committed entry with the text."""
-    return lambda state: all(
+    return _Observing(seen.logs, lambda state: all(
         any(entry.text == text and entry.is_committed for entry in one.log)
-        for one in state.of(names))
+        for one in state.of(names)))
 
 
 def on_majority(text: str) -> Condition:
     """More than half of the nodes hold an entry with the text."""
-    return lambda state: len(state.nodes) < 2 * sum(
+    return _Observing(seen.logs, lambda state: len(state.nodes) < 2 * sum(
         any(entry.text == text for entry in node.log)
-        for node in state.nodes.values())
+        for node in state.nodes.values()))
 
 
 def group_has_shards(group: int, count: int) -> Condition:
-    return lambda state: any(
+    return shown_in_tables(lambda state: any(
         one.serves and one.columns.get("group") == group
-        and one.columns.get("shards") == count for one in state.nodes.values())
+        and one.columns.get("shards") == count
+        for one in state.nodes.values()))
 
 
 def write_latency(least_ms: float, most_ms: float) -> Condition:
     """The load's writes succeed, with a median latency in this range."""
-    return lambda state: bool(state.load.get("ops")) and \
-        least_ms <= state.load["p50_ms"] < most_ms
+    return _Observing(seen.load, lambda state: (
+        bool(state.load.get("ops"))
+        and least_ms <= state.load["p50_ms"] < most_ms))

@@ -48,10 +48,17 @@ class Code:
                 return requirement
         return None
 
+    def labs_of(self, node: int) -> List[str]:
+        """Those that a node runs from its author's directory."""
+        return list(map(name_of, self._stages(node)))
+
+    def _stages(self, node: int) -> Stages:
+        return self._authors[(node - 1) % len(self._authors)]
+
     def place_in(self, node: int, text: str) -> Optional[Place]:
         """The first line of the node's lab code that a text names, or else the
         only call of node_fatal that can have printed the text."""
-        stages = self._authors[(node - 1) % len(self._authors)]
+        stages = self._stages(node)
         calls = _fatal_calls(stages, text)
         places = Sources(stages).places(
             f"{text} {calls[0]}" if len(calls) == 1 else text

@@ -42,6 +42,7 @@ class PromptClient:
             watch.addresses, watch.lab, watch.server_for, cluster.pace
         )
         self.requests: Deque[Request] = deque(maxlen=_KEPT_REQUESTS)
+        self.in_flight = 0  # requests
 
     @property
     def names(self) -> List[str]:
@@ -121,6 +122,7 @@ class PromptClient:
             self.follower.leave_session()
         finish = self._safety.follow(request)
         reply: Any = RespError("LOST")
+        self.in_flight += 1
         try:
             reply = await (
                 self.follower.ask_one(request)
@@ -129,6 +131,7 @@ class PromptClient:
             )
             request.outcome = self._format(request.words, reply)
         finally:
+            self.in_flight -= 1
             finish(reply)
             request.outcome = request.outcome or "no answer"
         request.has_succeeded = not isinstance(reply, RespError)

@@ -1,7 +1,7 @@
 """Applies the checks of afterwards.py to a cluster that keeps running.
 
 Memory is bounded, so old facts are forgotten. That can hide a violation, but
-it cannot make one up. The vote count is not checked: it needs every frame.
+it cannot make one up. The checks of elected leaders are in _leaders.py.
 """
 
 from __future__ import annotations

@@ -40,7 +40,10 @@ class RedLine(unittest.TestCase):
             ids=[1, 2],
             is_damaged=False,
             nodes={1: mock.Mock(), 2: mock.Mock()},
-            folder=SimpleNamespace(path=self.path, authors=["/mine"]),
+            proxy=mock.Mock(**{"record.has_every_frame.return_value": False}),
+            folder=SimpleNamespace(
+                path=self.path, authors=["/mine"], nodes=2, spares=0
+            ),
         )
         self.safety = Safety(
             SimpleNamespace(stages=STAGES),

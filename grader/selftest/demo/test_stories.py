@@ -1,15 +1,23 @@
 """Every story of every lab reaches, on real nodes, the state that each of its
-steps describes. A story that does not get there says so."""
+steps describes, whatever a visitor typed before. A story that does not get
+there says what happened.
+
+    SEED=2 make test ARGS=stories     other commands before each story
+"""
 
 import concurrent.futures
+import os
 import pathlib
+import random
 import tempfile
 import time
 import unittest
 
 from browser import Browser
 from conclave.demo.lab import Step, find
-from demo_driver import Demo
+from demo_driver import LIMIT_S, Demo
+from demo_visitor import visit
+from full_run import IS_FULL
 from paths import ROOT
 from store_client import wait_until
 
@@ -21,6 +29,7 @@ PAUSE_S = 7.0
 # This lab repeats the stories of kv, so they run with a leader of either kind.
 OPTIONS = {"membership": ("--with", "step_down_ms=0")}
 FAULTS = "partition", "pause", "prepare"
+SEED = os.environ.get("SEED", "1")
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
@@ -33,14 +42,21 @@ class Stories(unittest.TestCase):
         demo.until("`help` lists")
         return demo
 
-    def play(self, demo, stories):
-        """Plays them in turn, each on what the one before has left."""
-        for number, story in enumerate(stories, 1):
-            demo.type(f"story {number}")
+    def play(self, demo, lab):
+        """Plays them in turn, each after some random commands."""
+        rng = random.Random(f"{SEED} {lab}")
+        for number, story in enumerate(find(ROOT / "labs", lab).stories, 1):
+            demo.type(*visit(lab, rng, 10 if IS_FULL else 3), "finished")
+            demo.until("unknown command 'finished'")
+            demo.type(f"patience {LIMIT_S:g}", f"story {number}")
             for at, step in enumerate(story.steps, 1):
                 text = demo.until(rf"^\[{at}/{len(story.steps)}\] (.*)")[1]
-                self.assertNotIn("The scenario stops", text,
-                                 "\n".join(demo.said[-40:]))
+                if "The scenario stops" in text:
+                    demo.until("^Observed: ")
+                    self.fail("\n".join(demo.said[-80:]))
+                if story.name == "Figure 8" and at == 5:
+                    # After a long pause, as many entries for the time follow.
+                    demo.type(*["set other 1"] * 15)
                 if any(word in step.line for word in FAULTS):
                     time.sleep(PAUSE_S)
                 demo.type("story next")
@@ -61,7 +77,7 @@ class Stories(unittest.TestCase):
             plays = {lab: pool.submit(self.play,
                                       self.start("--lab", lab,
                                                  *OPTIONS.get(lab, ())),
-                                      find(ROOT / "labs", lab).stories)
+                                      lab)
                      for lab in LABS if find(ROOT / "labs", lab).stories}
             for lab, play in plays.items():
                 with self.subTest(lab=lab):
@@ -85,6 +101,22 @@ class Stories(unittest.TestCase):
         wait_until(lambda: is_shown("T2", "8", "bob", "aborted"),
                    "the abort is shown")
 
+    def test_a_story_recovers_from_what_needs_more_than_a_restart(self):
+        """The visitor damages a file, or loses all state, or raises the IDs
+        that a shard accepts."""
+        cases = (
+            ("kv", 1, "set a blue; set b 1; set c 2; damage 2 blue pink; "
+             "multi; @1 multi; @3 multi; patience 0.01"),
+            ("failover", 1, "set a 1; restart all"),
+            ("transactions", 2, "txn end 8 9000000000000000 1 abort"))
+        for lab, number, lines in cases[:None if IS_FULL else 2]:
+            demo = self.start("--lab", lab)
+            demo.type(*lines.split("; "), f"story {number}")
+            while demo.until(r"^(\[\d/\d\])|^The scenario has ended")[1]:
+                self.assertNotIn("stops", demo.said[-1], demo.said)
+                demo.type(f"patience {LIMIT_S:g}", "story next")
+            demo.kill()
+
     def test_a_story_that_does_not_happen_stops(self):
         """Without nodes, nobody is elected."""
         demo = self.start("--nodes", "3")
@@ -94,6 +126,8 @@ class Stories(unittest.TestCase):
         demo.until(r"^\[2/6\] Node")
         demo.type("kill all", "patience 2", "story next")
         demo.until(r"^\[3/6\] The scenario stops, because")
+        demo.until(r"^Observed: no node serves \(nodes 1.*3: down\)")
+        demo.until("`grader/grade kv --submission solution`")
 
 
 class Layout(unittest.TestCase):

@@ -1,0 +1,58 @@
+"""Random commands that a visitor might type into a lab's demo."""
+
+from conclave.demo.lab import find
+from paths import ROOT
+
+# N is a node, K a key, V a value, G a group and S a shard.
+_FAULTS = """
+kill N | kill N N | kill all | restart N | restart down | restart all | pause N
+resume all | partition N | partition N N | cut N N | cut N > N | slow N 150
+slow N 400 | withhold N AppendEntries | withhold N RequestVote | heal | heal
+disk N 200 | speed 1/2 | speed full | sleep 1 | sleep 2 | wait | status
+"""
+_STORE = """
+set K V | set K V & | @N set K V & | get K | @N get K | del K | incr K
+set K V ex 3600 | set K V px 500 | expire K 900 | @N snapshot | multi
+@N multi | hello 3 | watch K | load 2 | load 0
+story 1 ; sleep 1 ; story stop ; patience 2
+"""
+_SHARDS = _STORE + "shard move G S | shard move G S S S &"
+_BY_LAB = {
+    "rpc": "@N rpc.call N add 5",
+    "replication": "propose V | propose V & | @N propose V & | ledger",
+    "kv": _STORE + "flushall",
+    "lease": _STORE,
+    "membership": _STORE + "member add N | member remove N | member remove N",
+    "sharding": _SHARDS,
+    "transactions": _SHARDS + """
+        mset alice V bob V | txn transfer 5 alice bob
+        txn prepare 8 7 1 0 incrby bob 30""",
+    "register": "set K V | @N set K V & | get K | load 2 | load 0 | hello 3",
+    "failover": "set K V | @N set K V & | get K | incr K | load 2 | load 0",
+    "gossip": "sadd set V | @N sadd set V | incr counter | load 2 | load 0",
+}
+
+
+def visit(lab, rng, count):
+    """No command waits for long, because the first one shortens timeouts."""
+    values = {
+        "N": range(1, find(ROOT / "labs", lab).nodes + 1),
+        "K": ("colour", "alice", "bob", "lock"),
+        "V": ("blue", "green", "red", "7"),
+        "G": (1, 2, 3),
+        "S": (0, 6, 8, 9, 15),
+    }
+    lines = ["patience 2"]
+    if "expire" in _BY_LAB.get(lab, ""):
+        lines.append("set timer 1 ex 3600")
+    for _ in range(count):
+        text = rng.choice((_FAULTS, _BY_LAB.get(lab, _FAULTS)))
+        form = rng.choice(text.strip().replace("|", "\n").splitlines())
+        words = [_fill(word, values, rng) for word in form.split()]
+        lines += " ".join(words).split(" ; ")
+    return lines
+
+
+def _fill(word, values, rng):
+    name = word.lstrip("@")
+    return word.replace(name, str(rng.choice(values.get(name, [name]))))
