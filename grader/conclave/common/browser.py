@@ -1,17 +1,64 @@
 """Opens a page in the user's browser."""
 
+from __future__ import annotations
+
 import os
+import shlex
 import subprocess
-import sys
+import urllib.parse
+from typing import Iterator, List
+
+# A text browser cannot show the pages, so none is listed.
+_OPENERS = (["xdg-open"], ["gio", "open"], ["x-www-browser"], ["firefox"],
+            ["chromium"], ["google-chrome"])
+_EXPLORER = "explorer.exe"  # It exits with 1 even if it succeeds.
+_WAIT_S = 2.0  # A program that runs for longer has presumably opened the page.
 
 
 def open_page(address: str) -> bool:
-    """Returns False if there is neither a display nor $BROWSER. A text browser
-    cannot show the pages, so none is started."""
-    if not any(map(os.environ.get, ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))):
+    """Returns False if no program accepted the address."""
+    return any(_starts(command) for command in _commands(address))
+
+
+def _commands(address: str) -> Iterator[List[str]]:
+    """The ways to open a page here, the preferred one first."""
+    for browser in filter(None, os.environ.get("BROWSER", "").split(":")):
+        if "%s" in browser:
+            yield ["sh", "-c", browser.replace("%s", shlex.quote(address))]
+        else:
+            yield [browser, address]
+    if os.environ.get("WSL_DISTRO_NAME") or os.environ.get("WSL_INTEROP"):
+        target = _for_windows(address)
+        if target:
+            quoted = target.replace("'", "''")
+            yield ["powershell.exe", "-NoProfile", "-NonInteractive",
+                   "-Command", f"Start-Process '{quoted}'"]
+            yield [_EXPLORER, target]
+    if os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"):
+        for opener in _OPENERS:
+            yield [*opener, address]
+
+
+def _for_windows(address: str) -> str:
+    """Windows has its own name for a file of WSL; "" if that is unknown."""
+    parts = urllib.parse.urlsplit(address)
+    if parts.scheme != "file":
+        return address
+    try:
+        return os.fsdecode(subprocess.check_output(
+            ["wslpath", "-w", urllib.parse.unquote(parts.path)],
+            stderr=subprocess.DEVNULL)).rstrip("\n")
+    except (OSError, subprocess.CalledProcessError):
+        return ""
+
+
+def _starts(command: List[str]) -> bool:
+    try:
+        status = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL, start_new_session=True).wait(_WAIT_S)
+    except subprocess.TimeoutExpired:
+        return True
+    except OSError:
         return False
-    subprocess.Popen(
-        [sys.executable, "-m", "webbrowser", address],
-        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-        stderr=subprocess.DEVNULL, start_new_session=True)
-    return True
+    return status == 0 or (command[0], status) == (_EXPLORER, 1)

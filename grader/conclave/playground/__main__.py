@@ -131,7 +131,7 @@ async def _serve(session: Session, page: Callable[[], str], port: int,
         report.line("To break Raft yourself, click Tours and puzzles, and "
                     "choose a puzzle.")
     if sys.stdout.isatty():
-        browser.open_page(address)
+        await asyncio.to_thread(browser.open_page, address)
     while not stop.is_set():
         await asyncio.sleep(_POLL_S)
         if await loop.run_in_executor(worker, session.runner.forget_edited):
