@@ -10,10 +10,12 @@ import contextlib
 import fcntl
 import os
 import pathlib
+import re
 import signal
 from typing import Iterator, Mapping, Optional, Union
 
 _MODE = 0o644
+_PARTIAL = re.compile(r"\.[0-9a-f]{16}\.part")
 _INTERRUPTS = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 
@@ -71,6 +73,11 @@ def keep_copy(path: pathlib.Path, suffix: str = ".mine") -> pathlib.Path:
         copy = path.with_name(f"{path.name}{suffix}.{count}")
     replace_file(copy, content, sync=True)
     return copy
+
+
+def is_partial(path: pathlib.Path) -> bool:
+    """Whether this is a temporary file, as a killed process leaves it."""
+    return bool(_PARTIAL.fullmatch(path.name))
 
 
 @contextlib.contextmanager

@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
+import fcntl
 import itertools
+import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tarfile
 import tempfile
-from typing import Optional, Sequence
+from typing import Iterator, Optional, Sequence
 
 from basics import atomic
-from basics.manifest import MANIFEST, Trouble, read_manifest
+from basics.manifest import MANIFEST, Trouble, digest, read_manifest
 
 from .news import News
 from .overlay import Update, is_older
@@ -78,6 +82,22 @@ def lay_over(kit: pathlib.Path, into: pathlib.Path, may_check: bool = True
         print(line, flush=True)
 
 
+@contextlib.contextmanager
+def _scratch(into: pathlib.Path) -> Iterator[pathlib.Path]:
+    """A temporary directory. It is locked while it is in use, so that the next
+    update of `into` can remove it if this one is killed."""
+    prefix = f"cv-update-{digest(bytes(into.resolve()))[:12]}-"
+    for old in pathlib.Path(tempfile.gettempdir()).glob(f"{prefix}*"):
+        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+            handle = os.open(old, os.O_RDONLY | os.O_DIRECTORY)
+            stack.callback(os.close, handle)
+            fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            shutil.rmtree(old)
+    with tempfile.TemporaryDirectory(prefix=prefix) as folder, \
+            atomic.locked(pathlib.Path(folder)):
+        yield pathlib.Path(folder)
+
+
 def _agrees() -> bool:
     """Asks on a terminal. A script gets only the warning."""
     try:
@@ -102,9 +122,9 @@ def main(words: Optional[Sequence[str]] = None) -> int:
         read_manifest(args.into)
         if not args.kit.exists():
             raise Trouble(f"{args.kit} does not exist")
-        with tempfile.TemporaryDirectory() as folder:
+        with _scratch(args.into) as folder:
             kit = args.kit if args.kit.is_dir() else \
-                unpack(args.kit, pathlib.Path(folder))
+                unpack(args.kit, folder)
             theirs = kit / "grader" / "update.py"
             if theirs.is_file() and kit.resolve() != ROOT and \
                     not is_older(kit, args.into):

@@ -55,6 +55,7 @@ class Update:
         """Collects the changes, and then makes them together. It can be repeated."""
         for name in self.new:
             self._content(name)  # before anything is written
+        self._remove_leftovers()
         kept = self._keep_records() if self.omitted or self.other_kind else {}
         if self.begun or (self.into / BEGUN).exists():
             self._replace(BEGUN, "".join(f"{lab} {kit}\n" for lab, kit in
@@ -73,6 +74,17 @@ class Update:
         for name in gone:
             with contextlib.suppress(OSError):
                 self._remove_empty_directories(name)
+
+    def _remove_leftovers(self) -> None:
+        """Removes the temporary files of an update that was killed."""
+        tops = {name.partition("/")[0] for name in (*self.old, *self.new)}
+        paths = list(self.into.glob(".*.part"))
+        for top in tops | {"reference", "course-tests"}:
+            paths += (self.into / top).rglob(".*.part")
+        for path in filter(atomic.is_partial, paths):
+            with contextlib.suppress(OSError):
+                path.unlink()
+                self._remove_empty_directories(path.relative_to(self.into).as_posix())
 
     def _turn(self, name: str) -> Tuple[int, bool]:
         """Orders the changes so that the update still starts after a crash: a new
