@@ -6,6 +6,8 @@ import pathlib
 import re
 from typing import Iterable, List, Optional, Tuple
 
+from . import strays
+
 _LABS = pathlib.Path(__file__).resolve().parents[2] / "labs"
 _FOLDER = re.compile(r"[0-9]+-[\w-]+")
 
@@ -22,7 +24,7 @@ def number_of(folder: str) -> int:
 
 def folders_in(labs: pathlib.Path) -> List[str]:
     """The labs' directories, by number."""
-    found = [path.name for path in labs.glob("*-*")
+    found = [path.name for path in strays.glob(labs, "*-*")
              if _FOLDER.fullmatch(path.name) and path.is_dir()]
     return sorted(found, key=lambda folder: (number_of(folder), folder))
 

@@ -12,6 +12,7 @@ import re
 from typing import Iterator, List, Tuple
 
 from authoring import consistency
+from basics import strays
 from conclave.course import inputs
 from skeleton import RECORD, SkeletonError, digest, make_skeleton
 
@@ -69,7 +70,7 @@ def check(root: pathlib.Path, package: Files, is_public: bool = True
 
 def accept_edits(root: pathlib.Path) -> List[str]:
     """Records the edited starter code, and names it."""
-    found = [edit for path in sorted(root.glob("labs/*/lab.mk"))
+    found = [edit for path in strays.glob(root, "labs/*/lab.mk")
              for edit in _edits(root, path.parent.name, [])]
     if not found:
         (root / EDITS).unlink(missing_ok=True)

@@ -6,6 +6,8 @@ import os
 import pathlib
 import subprocess
 
+from basics import lab_names
+
 _NAME = "compile_commands.json"
 
 
@@ -30,6 +32,8 @@ def _is_current(root: pathlib.Path) -> bool:
         text = (root / _NAME).read_text(errors="replace")
     except OSError:
         return False
-    return f'"{root}"' in text and all(f'"{path.relative_to(root)}"' in text
-                                       for path in root.glob("labs/*/*.c")
-                                       if path.stem.isidentifier())
+    return f'"{root}"' in text and all(
+        f'"{path.relative_to(root)}"' in text
+        for lab in lab_names.folders_in(root / "labs")
+        for path in (root / "labs" / lab).glob("*.c")
+        if path.stem.isidentifier())

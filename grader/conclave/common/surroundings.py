@@ -3,7 +3,6 @@ folder for temporary files, how many processes there may be, a terminal that is
 closed.
 
     settle()          first thing in every command (interrupts.py)
-    date_after()      for make, whatever the clock says
     room()            how many more processes this user may start
     patiently(start)  starts one, when there is room
     cause_of(error)   why the machine let us down, and the cure; "" if not so
@@ -29,7 +28,7 @@ import sys
 import tempfile
 import threading
 import time
-from typing import (Callable, Iterable, Iterator, List, Optional, TypeVar,
+from typing import (Callable, Iterator, List, Optional, TypeVar,
                     Union)
 
 from .failure import GraderError
@@ -143,15 +142,6 @@ def _trouble_of(folder: str) -> str:
 
 
 # The clock
-
-def date_after(path: pathlib.Path, made: Iterable[pathlib.Path]) -> None:
-    """Makes a file newer than all that may be made of it: make goes by that,
-    and a clock may have gone back since (a virtual machine's, after a pause).
-    """
-    newest = max((one.stat().st_mtime_ns for one in made), default=0)
-    if newest >= path.stat().st_mtime_ns:
-        os.utime(path, ns=(newest + 1_000_000, newest + 1_000_000))
-
 
 # How many processes there may be
 

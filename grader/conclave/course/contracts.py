@@ -14,6 +14,8 @@ import re
 import textwrap
 from typing import Dict, List, NamedTuple, Optional, Tuple
 
+from basics import strays
+
 from ..common import c_source
 
 PAGE = "docs/reference.md"
@@ -35,7 +37,7 @@ class Contract(NamedTuple):
 @functools.lru_cache(maxsize=None)
 def _all_headers(root: pathlib.Path) -> List[pathlib.Path]:
     return [path for pattern in ("handout/**/*.h", "labs/*/*.h")
-            for path in sorted(root.glob(pattern))
+            for path in strays.glob(root, pattern)
             if not {"older", "uv"} & set(path.relative_to(root).parts)]
 
 

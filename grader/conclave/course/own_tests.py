@@ -10,12 +10,14 @@ import pathlib
 from dataclasses import replace
 from typing import Callable, List, Mapping, Sequence
 
+from basics import strays
+
 from ..common.failure import GraderError
 from . import discover, inputs
 from .discover import Course
 from .spec import Lab, Test
 
-DIRECTORY = "my-tests"
+DIRECTORY = strays.OWN_TESTS
 PART = "mine"
 _PACKAGE = "conclave_mine_"
 
@@ -41,7 +43,7 @@ def add(root: pathlib.Path, courses: Sequence[Course],
         loaders: Mapping[str, Loader]) -> List[Course]:
     """Adds each lab's own tests. `loaders` has a function for each suffix."""
     by_folder = {one.lab.folder: one for one in courses}
-    for path in sorted((root / DIRECTORY).rglob("[!.#]*")):
+    for path in strays.glob(root / DIRECTORY, "**/[!.#]*"):
         if path.suffix not in loaders:
             continue
         folder = path.parent.name

@@ -10,7 +10,7 @@ import math
 import pathlib
 from typing import Dict, List, Optional, Tuple, Union
 
-from basics import lab_names
+from basics import lab_names, strays
 
 from . import discover
 from .course_file import CourseFile
@@ -41,8 +41,8 @@ def order(root: pathlib.Path, plan: CourseFile) -> List[str]:
     not among them, because its parts come before different labs."""
     labs = root / "labs"
     folders = {lab_names.name_of(name): name for name in sorted(
-        lab_names.by_precedence(sorted(
-            path.parent.name for path in labs.glob("[0-9]*-*/lab.mk"))),
+        lab_names.by_precedence(
+            path.parent.name for path in strays.glob(labs, "[0-9]*-*/lab.mk")),
         key=lab_names.number_of)}
     return list(dict.fromkeys(
         folders[below] for name in assigned(plan) or folders if name in folders

@@ -10,7 +10,7 @@ import signal
 import sys
 from typing import List, Optional, Sequence
 
-from basics import lab_names
+from basics import lab_names, strays
 
 from ..command import clangd, upload, watch
 from ..command.options import UsageError
@@ -156,7 +156,8 @@ def _without_steps(name: str) -> List[Line]:
 def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
           ) -> Session:
     """A session in the named lab or at the named task. Raises UsageError."""
-    folders = sorted((path.parent.name for path in ROOT.glob("labs/*/lab.mk")),
+    folders = sorted((path.parent.name for path
+                      in strays.glob(ROOT, "labs/*/lab.mk")),
                      key=lambda one: (one.find("-"), one))
     if upload.is_upload(submission):
         submission = upload.unpack(submission, [name])

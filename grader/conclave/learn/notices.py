@@ -5,9 +5,12 @@ from __future__ import annotations
 import shlex
 from typing import Callable, List
 
+from basics import strays
+
 from ..course import maximum, tasks
 from ..reports.explanation import short_path
 from ..reports.summary import plural
+from ..submissions.build import build_word
 from . import choices, milestones, route
 from .progress import Progress
 from .route import Step
@@ -29,6 +32,8 @@ def _warnings(session: Session) -> List[Line]:
         lines.append(Line(
             f"You have not written {stubs}. Make sure that your code meets "
             "this step's goal in another way; later steps need it.", YELLOW))
+    for note in strays.new_notes(session.progress.root, build_word()):
+        lines.append(Line(note, YELLOW))
     if session.history_error:
         lines.append(Line(
             f"Cannot save a checkpoint in "

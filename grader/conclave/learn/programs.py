@@ -45,7 +45,7 @@ def demo(root: pathlib.Path, milestone: Milestone) -> str:
               "`quit`: back to your steps."]
     if os.environ.get("CONCLAVE_MAKE"):
         advice.append("To reach the page and the nodes from your machine, run "
-                      "instead: grader/container "
+                      f"instead: {os.environ['CONCLAVE_MAKE']} "
                       + shlex.join(milestone.args))
     options = shlex.join(f"--try={text}" for text in advice)
     try:

@@ -17,6 +17,7 @@ import pathlib
 from dataclasses import dataclass, replace
 from typing import Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
+from basics import strays
 from basics.lab_names import name_of
 
 from ..course import chapters, discover, schedule, self_study, tasks
@@ -70,7 +71,7 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     solution was supplied, except for the lab named `wanted`."""
     labs = root / "labs"
     folders = {name_of(path.parent.name): path.parent.name
-               for path in labs.glob("[0-9]*-*/lab.mk")}
+               for path in strays.glob(labs, "[0-9]*-*/lab.mk")}
     stacks = {folder: tuple(folders[name] for name
                             in discover.stages_of(labs, folder))
               for folder in folders.values()}

@@ -9,6 +9,8 @@ from __future__ import annotations
 import pathlib
 from typing import List, Optional, Sequence, Tuple
 
+from basics import strays
+
 from ..command import names
 from ..course import tasks
 from .code import LabCode
@@ -17,7 +19,8 @@ from .code import LabCode
 def without_waiting(root: pathlib.Path, submission: pathlib.Path,
                     given: Sequence[str]) -> Tuple[List[str], List[str]]:
     """Returns the names to grade, and a note for each letter that waits."""
-    folders = [path.parent.name for path in root.glob(f"labs/*/{tasks.TABLE}")]
+    folders = [path.parent.name
+               for path in strays.glob(root, f"labs/*/{tasks.TABLE}")]
     chosen, notes = [], []
     for name in given:
         folder, number = names.split(name, folders)

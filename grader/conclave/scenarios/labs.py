@@ -9,7 +9,7 @@ import sys
 from dataclasses import replace
 from typing import Dict, List, Sequence
 
-from basics import lab_names
+from basics import lab_names, strays
 
 from ..course import discover
 from ..course.spec import Lab
@@ -65,7 +65,8 @@ class Profile:
 
 @functools.lru_cache(maxsize=None)
 def _folders() -> Dict[str, str]:
-    folders = sorted((path.parent.name for path in _LABS.glob("*/lab.mk")),
+    folders = sorted((path.parent.name for path
+                      in strays.glob(_LABS, "*/lab.mk")),
                      key=lambda name: (name.find("-"), name))
     return {lab_names.name_of(folder): folder for folder in folders}
 

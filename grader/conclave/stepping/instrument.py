@@ -45,7 +45,7 @@ _DROPPED = re.compile(r"-[OgfmWpM].*|--(coverage|param=.*)|--?save-temps.*")
 _KEPT = re.compile(
     r"-f((un)?signed-.*|fp-contract=.*|wrapv|short-enums|pack-struct.*|common"
     r"|.*-extensions|gnu89-inline|permissive|stack-reuse=none)|-pthread")
-_DROPPED_WITH_VALUE = ("-mllvm", "-Xclang", "--param")
+_DROPPED_WITH_VALUE = ("-mllvm", "-Xclang", "--param", "-MT", "-MF")
 
 
 class Probe(NamedTuple):
@@ -334,7 +334,7 @@ def _compile(command: Sequence[str], source: str, target: str) -> str:
     pointer to each one's type. If that fails, the page omits those values."""
     command = [*command, "-S", "-o", "-"]
     assembly = subprocess.check_output(
-        [*command, "-MMD", "-MP", "-MT", target, "-MF", target[:-1] + "d",
+        [*command, "-MMD", "-MP", "-MT", target, "-MF", f"{target}.d.part",
          source], encoding="latin-1")
     if re.search(r"\tv\w+\t.*%[xyz]mm", assembly) \
             and "-mno-avx" not in command:  # probes save only SSE registers
@@ -364,9 +364,13 @@ def _build(target: str) -> int:
         return error.returncode
     assembler = [word for word in fixed_command(command)
                  if not word.startswith("-g")]
-    return subprocess.run(
-        [*assembler, "-c", "-x", "assembler", "-", "-o", target],
+    status = subprocess.run(
+        [*assembler, "-c", "-x", "assembler", "-", "-o", f"{target}.part"],
         input=add_probes(assembly), encoding="latin-1").returncode
+    if status == 0:  # A build that is killed must not leave half a file.
+        os.replace(f"{target}.d.part", target[:-1] + "d")
+        os.replace(f"{target}.part", target)
+    return status
 
 
 def main(objects: Sequence[str]) -> int:

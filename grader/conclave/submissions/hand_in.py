@@ -1,9 +1,8 @@
 """make submission: packs what a student hands in, and says what of it would not
 be graded.
 
-The stages are built first, as the grader builds them. What does not compile is
-packed all the same, for the deadline may be near; but nobody learns of it from
-the mark.
+The archive is written first, because the deadline may be near. It is then
+unpacked and built, as in official grading. Every problem is only a warning.
 """
 
 from __future__ import annotations
@@ -18,12 +17,12 @@ import textwrap
 import time
 from typing import Dict, List, Tuple
 
-from basics import atomic, sources
+from basics import atomic, sources, strays
 
 from ..common.failure import GraderError, not_ours
 from ..course import discover, hand_in_warnings, kit, results
 from ..course.spec import SIM, Lab
-from . import begun, hunts, older
+from . import begun, hunts, includes, older
 from .build import Builder, NotBuilt, build_word
 from .stage_files import BadFile, read_regular
 from .submission import BadSubmission, Submission
@@ -34,19 +33,19 @@ ANSWERS = "answers.md"
 
 
 def main() -> int:
-    labs = [course.lab for course in discover.load_all(ROOT / "labs")]
     folder = ROOT / "labs"
     try:
+        labs, said = _load(folder)
         submission = Submission(folder, ROOT, labs, [])
         mine = [lab for lab in labs if submission.stage(lab) is not None]
         started = [lab for lab in mine if begun.is_begun(ROOT, submission, lab)]
-        said = submission.notes(mine) + _build(submission, labs, started)
+        said += submission.notes(mine)
         said += hand_in_warnings.edited_kit(ROOT, {
             f"{lab.folder}/{name}": content for lab in started
             for name, content in submission.files(lab).items()
             if name not in begun.untouched(ROOT, submission, lab)})
         written, unanswered = _written(folder, mine, started)
-        unknown, unchecked = _of_unknown_labs(folder)
+        unknown, unchecked = _of_unknown_labs(folder, bool(labs))
         written.update(unknown)
         said += unanswered + unchecked
         path = ROOT / build_word() / NAME
@@ -60,6 +59,9 @@ def main() -> int:
     except OSError as error:
         print(f"make submission: {error}. Nothing was packed.", file=sys.stderr)
         return 2
+    said += _check(path, labs, started)
+    for note in strays.notes(strays.find(ROOT)):
+        print(note)
     for sentence in said:
         print(textwrap.fill(sentence, 79, initial_indent="Warning: ",
                             subsequent_indent="  ", break_on_hyphens=False,
@@ -69,6 +71,14 @@ def main() -> int:
               "run make submission again.")
     print(path)
     return 0
+
+
+def _load(folder: pathlib.Path) -> Tuple[List[Lab], List[str]]:
+    """The labs, and warnings. Damaged tests must not prevent a submission."""
+    try:
+        return [course.lab for course in discover.load_all(folder)], []
+    except GraderError as error:
+        return [], [f"{error}. Your work was packed without being checked."]
 
 
 def _written(folder: pathlib.Path, mine: List[Lab], started: List[Lab]
@@ -98,13 +108,15 @@ def _written(folder: pathlib.Path, mine: List[Lab], started: List[Lab]
     return files, warnings
 
 
-def _of_unknown_labs(folder: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
+def _of_unknown_labs(folder: pathlib.Path, tests_load: bool = True
+                     ) -> Tuple[Dict[str, bytes], List[str]]:
     """The work in labs whose tests this package lacks, and warnings."""
+    tests = discover.test_files(folder) if tests_load else []
     known = {path.relative_to(folder).parts[0]
-             for path in (*discover.test_files(folder), *folder.glob("*/parts.py"))}
+             for path in (*tests, *folder.glob("*/parts.py"))}
     files: Dict[str, bytes] = {}
     warnings: List[str] = []
-    for lab in sorted(folder.glob("[0-9]*-*")):
+    for lab in strays.glob(folder, "[0-9]*-*"):
         given = kit.headers(ROOT, lab.name)
         is_hunt = lab.name == hunts.FOLDER
         if lab.name in known or not (given or is_hunt):
@@ -114,8 +126,9 @@ def _of_unknown_labs(folder: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]
                    (path for path in code if sources.is_c_file(path.name))), *lab.glob(ANSWERS)]
         if not paths:
             continue
-        warnings.append(f"This package has no tests for {lab.name}, so your work there was "
-                        "packed without being checked.")
+        if tests_load:
+            warnings.append(f"This package has no tests for {lab.name}, so your work there "
+                            "was packed without being checked.")
         for path in sorted({*paths, *code}):
             try:
                 files[f"{lab.name}/{path.name}"] = read_regular(path) or b""
@@ -124,26 +137,51 @@ def _of_unknown_labs(folder: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]
     return files, warnings
 
 
-def _build(submission: Submission, labs: List[Lab], mine: List[Lab]
-           ) -> List[str]:
-    """Builds each lab that no later one is built upon; what there is to say."""
-    below = {name for lab in mine for name in lab.stages[:-1]}
+def _check(path: pathlib.Path, labs: List[Lab], started: List[Lab]) -> List[str]:
+    """Warnings about the contents of the archive at `path`."""
     said: List[str] = []
-    with tempfile.TemporaryDirectory(prefix="cv-run-") as run:
-        builder = Builder(ROOT, pathlib.Path(run))
+    try:
+        with tempfile.TemporaryDirectory(prefix="cv-run-") as run:
+            unpacked = pathlib.Path(run, "labs")
+            _unpack(path, unpacked)
+            submission = Submission(unpacked, ROOT, labs, [])
+            submission.origin = ROOT / "labs"
+            for lab in started:
+                said += includes.warnings(ROOT, ROOT / "labs" / lab.folder, submission.files(lab))
+            log, notes = _build(Builder(ROOT, pathlib.Path(run)), submission, labs, started)
+    except (BadSubmission, GraderError, OSError) as error:
+        return [*said, f"The archive could not be checked: {error}"]
+    if log:
+        print(log.replace(str(unpacked), "labs").rstrip())
+    return said + [note.replace(str(unpacked), "labs") for note in notes]
+
+
+def _unpack(path: pathlib.Path, into: pathlib.Path) -> None:
+    with tarfile.open(path) as archive:
+        for member in archive:
+            content = archive.extractfile(member)
+            assert content is not None
+            (into / member.name).parent.mkdir(parents=True, exist_ok=True)
+            (into / member.name).write_bytes(content.read())
+
+
+def _build(builder: Builder, submission: Submission, labs: List[Lab], mine: List[Lab]
+           ) -> Tuple[str, List[str]]:
+    """Builds each lab that no later one is built upon. Returns the compiler's
+    messages, and warnings."""
+    below = {name for lab in mine for name in lab.stages[:-1]}
+    log, said = "", []
+    if mine:
         builder.tools([SIM])
-        for lab in mine:
-            if lab.name in below:
-                continue
-            try:
-                builder.node(lab, {one.name: one for one in labs}, submission,
-                             results.OWN, [SIM])
-            except NotBuilt as error:
-                said.append(f"{lab.title} does not build: {error.sentence}")
-                print(error.messages.rstrip())
-        if builder.salvage.log:
-            print(builder.salvage.log.rstrip())
-    return builder.salvage.notes + said
+    for lab in mine:
+        if lab.name in below:
+            continue
+        try:
+            builder.node(lab, {one.name: one for one in labs}, submission, results.OWN, [SIM])
+        except NotBuilt as error:
+            said.append(f"{lab.title} does not build: {error.sentence}")
+            log += error.messages
+    return log + builder.salvage.log, builder.salvage.notes + said
 
 
 def _pack(submission: Submission, mine: List[Lab], path: pathlib.Path,

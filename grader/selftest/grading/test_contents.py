@@ -44,7 +44,8 @@ class Builds(unittest.TestCase):
 
     def build(self):
         contents.expire_objects(str(self.top), str(self.top / "build"))
-        output = subprocess.check_output(["make", "-r"], cwd=self.top)
+        output = subprocess.check_output(["make", "-r"], cwd=self.top,
+                                         stderr=subprocess.DEVNULL)
         return (self.top / "build/program").read_text(), output.count(b"mkdir")
 
     def clean_build(self):
@@ -59,23 +60,23 @@ class Builds(unittest.TestCase):
         rules = self.top / "labs/1-rpc/lab.mk"
         rules.parent.mkdir(parents=True)
         rules.write_text("rpc.app := a.c")
-        (self.top / "handout/node").mkdir()
-        self.write("node/node.c", 0)
-        (self.top / "Makefile").write_text(
-            MAKEFILE + "build/program: build/handout/node/node.c.o\n")
         self.build()
+        (self.top / "build/program").write_text("outdated")
         rules.write_text("rpc.app := b.c")
-        self.assertEqual(self.build()[1], 1)
+        self.assertEqual(self.build(), (self.clean_build(), 0))
 
     def test_an_incremental_build_equals_a_clean_one(self):
         rng = random.Random(1)
         for step in range(STEPS):
-            for kind in rng.choices("wwwrc", k=rng.randint(1, 2)):
+            for kind in rng.choices("wwwrcf", k=rng.randint(1, 2)):
                 if kind == "w":
                     self.write(rng.choice(NAMES), rng.randrange(3))
                 elif kind == "r":
                     (self.top / "handout" / rng.choice(NAMES[1:3])).unlink(
                         missing_ok=True)
+                elif kind == "f":  # The clock is set back.
+                    for path in self.top.glob("build/**/*"):
+                        os.utime(path, (2**32, 2**32))
                 else:
                     os.environ["CC"] = f"echo {rng.randrange(3)}"
             self.assertEqual(self.build()[0], self.clean_build(), step)
@@ -86,6 +87,20 @@ class Builds(unittest.TestCase):
         self.assertEqual(self.build()[1], 0)
         self.write("a.c", 1)
         self.assertEqual(self.build()[1], 1)
+
+    def test_other_variables_or_flags_expire_objects_from_the_future(self):
+        made = self.top / "build/obj/1-rpc/rpc.c.o"
+        made.parent.mkdir(parents=True)
+        made.touch()
+        made.with_suffix(".d").write_text(f"{made}:")
+        for expected, older, flags in ((2**32, "", ""), (2**32, "", ""),
+                                       (1, "1.0", ""), (1, "1.0", "-O0")):
+            os.utime(made, (2**32, 2**32))
+            os.environ["CFLAGS"] = flags
+            contents.expire_variables(f"{self.top}/build",
+                                      [f"OLDER_rpc={older}"])
+            contents.expire_objects(str(self.top), f"{self.top}/build")
+            self.assertEqual(made.stat().st_mtime, expected)
 
     def test_a_remembered_digest_is_dropped_when_the_file_changes(self):
         with mock.patch.object(contents, "_SETTLED_NS", -10**9):

@@ -174,16 +174,30 @@ class Make(unittest.TestCase):
             submission = Submission(self.mine, ROOT, list(labs.values()), [])
             copy = self.folder / "own/labs/1-rpc"
             builder.copy_stage(submission, labs["rpc"], copy)
-            made = self.folder / "own/own/obj/1-rpc/rpc.c.o"
-            made.parent.mkdir(parents=True)
-            made.touch()
-            os.utime(made, (2**32, 2**32))  # when the clock was ahead
-            self.touch(self.mine / "1-rpc/rpc.c")
-            builder.copy_stage(submission, labs["rpc"], copy)
-            self.assertGreater((copy / "rpc.c").stat().st_mtime,
-                               made.stat().st_mtime)
-            self.assertLess((copy / "link.c").stat().st_mtime,
-                            made.stat().st_mtime)
+            out = self.folder / "own/own"
+            (out / "obj/1-rpc").mkdir(parents=True)
+            made = [out / name for name in (
+                "obj/1-rpc/rpc.c.o", "obj/1-rpc/link.c.o", "node-rpc.so")]
+            for name, headers in ("rpc.c", f"{copy}/mine.h"), ("link.c", ""):
+                (out / f"obj/1-rpc/{name}.d").write_text(
+                    f"{out}/obj/1-rpc/{name}.o: {copy}/{name} {headers}\n")
+
+            def kept_after(change):
+                for path in made:
+                    path.touch()
+                    os.utime(path, (2**32, 2**32))  # when the clock was ahead
+                change()
+                builder.copy_stage(submission, labs["rpc"], copy)
+                return [path.name for path in made
+                        if path.stat().st_mtime == 2**32]
+
+            source, header = (self.mine / "1-rpc" / name
+                              for name in ("rpc.c", "mine.h"))
+            self.assertEqual(len(kept_after(source.touch)), 3)
+            self.assertEqual(kept_after(lambda: self.touch(source)),
+                             ["link.c.o"])
+            self.assertEqual(kept_after(header.touch), [])
+            self.assertEqual(kept_after(header.unlink), ["link.c.o"])
 
     def test_the_grader_asks_for_what_there_is(self):
         # However the build folder is spelt: in the tree, or elsewhere.

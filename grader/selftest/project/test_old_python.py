@@ -50,7 +50,8 @@ def sources():
             if not path.is_file() or "__pycache__" in path.parts:
                 continue
             if path.suffix == ".py" or not path.suffix and \
-                    path.read_bytes()[:40].startswith(b"#!/usr/bin/env python"):
+                    path.read_bytes()[:40].startswith(b"#!/usr/bin/env python") or \
+                    path == ROOT / "grader/grade":
                 yield path
 
 

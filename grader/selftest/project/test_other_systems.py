@@ -1,9 +1,10 @@
-"""Checks what macOS and Windows users get: a message before anything else
-runs, and a command that runs make in a container."""
+"""Checks what macOS and Windows users get: commands that run themselves in a
+container, or a message before anything else runs."""
 
 import json
 import os
 import pathlib
+import pty
 import shutil
 import subprocess
 import sys
@@ -24,45 +25,39 @@ class Scratch(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.bin = pathlib.Path(directory.name).resolve()
         for name in ("sh make dirname cksum cut mktemp mkdir rmdir awk tr "
-                     "date readlink").split():
+                     "date readlink rm").split():
             (self.bin / name).symlink_to(shutil.which(name))
 
     def tool(self, name, body):
         (self.bin / name).write_text(f"#!/bin/sh\n{body}\n")
         (self.bin / name).chmod(0o755)
 
-    def call(self, *args, **env):
-        return subprocess.run(args, cwd=ROOT, text=True, capture_output=True,
+    def call(self, *args, cwd=ROOT, **env):
+        return subprocess.run(args, cwd=cwd, text=True, capture_output=True,
                               stdin=subprocess.DEVNULL,
                               env={"PATH": str(self.bin), **env})
 
 
 class NeedsLinux(Scratch):
     def test_make_stops_before_it_runs_anything(self):
-        self.tool("uname", "echo Darwin")
+        self.tool("uname", "echo MINGW64_NT-10.0")
         for name in ("cc", "python3", "pkg-config", "brew"):
             self.tool(name, f": >{self.bin}/ran")
         done = self.call("make", "demo")
         self.assertEqual(done.returncode, 2)
         line, = done.stderr.splitlines()
-        self.assertRegex(line, "needs Linux.*grader/container demo")
+        self.assertRegex(line, "needs Linux.*WSL 2")
         self.assertFalse((self.bin / "ran").exists())
-
-    def test_the_check_precedes_everything_that_make_3_81_cannot_parse(self):
-        statements = [line for line in (ROOT / "Makefile").read_text()
-                      .splitlines() if line and not line.startswith("#")]
-        self.assertRegex(statements[0], r"^ifneq .*uname -s.*,Linux\)$")
-        self.assertTrue(statements[1].startswith("$(error Conclave needs"))
 
     def test_every_command_stops_before_it_imports_the_grader(self):
         for name in ("grade", "grade-class", "convert", "hunt", "bake-off"):
             done = self.call(sys.executable, "-BSc", (
-                "import runpy, sys; sys.platform = 'darwin'; "
+                "import runpy, sys; sys.platform = 'win32'; "
                 "sys.path.insert(0, 'grader'); sys.modules['conclave'] = None;"
                 f"runpy.run_path('grader/{name}', run_name='__main__')"))
             self.assertEqual(done.returncode, 1)
             line, = done.stderr.splitlines()
-            self.assertRegex(line, "needs Linux.*grader/container")
+            self.assertRegex(line, "needs Linux.*WSL 2")
 
 
 class Container(Scratch):
@@ -158,6 +153,18 @@ class Container(Scratch):
         self.assertIn("grader/container demo PORT=", self.container(
             "demo", ENGINE_TAKEN="7000 7300 7600").stderr)
 
+    def test_a_directory_that_the_engine_cannot_see_is_named(self):
+        empty = self.bin / "my labs"
+        for hidden, kind in ((ROOT, "docker"), (empty, "docker"),
+                             (ROOT, "podman")):
+            self.log.unlink(missing_ok=True)
+            done = self.container("workspace", f"DIR={empty}", kind=kind,
+                                  ENGINE_UNSHARED=str(hidden))
+            self.assertEqual(done.returncode, 2)
+            self.assertRegex(done.stderr, f"(?s){hidden}[,:].*File sharing")
+            self.assertNotIn('"make"', self.log.read_text())
+            self.assertEqual(os.listdir(empty), [])
+
     def test_errors_name_the_cause(self):
         for done, message in (
                 (self.call("grader/container"), "Install Docker or Podman"),
@@ -166,3 +173,80 @@ class Container(Scratch):
                 (self.container("demo", "PORT=x"), "must be a number")):
             self.assertEqual(done.returncode, 2)
             self.assertIn(message, done.stderr)
+
+
+class Mac(Scratch):
+    """The kit's path has a space and a quote, and the host has no Python."""
+
+    VALUE = """a  'b' "c" \\ # * ; `d`"""
+
+    def setUp(self):
+        super().setUp()
+        self.tool("uname", "echo Darwin")
+        self.tool("id", "echo 501")
+        self.kit = self.bin / "Ada's labs"
+        (self.kit / "grader").mkdir(parents=True)
+        (self.kit / "Containerfile").touch()
+        for name in "Makefile", "grader/container", "grader/grade", \
+                "grader/launch.py", "grader/convert":
+            shutil.copy(ROOT / name, self.kit / name)
+        fake_engine.install(self.bin, "docker")
+        self.env = {"ENGINE_KIND": "docker", "ENGINE_LOG": f"{self.bin}/log"}
+
+    def last_run(self):
+        """The engine's options, and the command in the container."""
+        run = json.loads((self.bin / "log").read_text().splitlines()[-1])
+        image = [word.startswith("conclave:") for word in run].index(True)
+        return run[:image], run[image + 1:]
+
+    def test_make_hands_over_its_goals_flags_and_variables(self):
+        for words, expected in (
+                ([], ["help"]),
+                (["-s", "clean", "grade", f"ARGS={self.VALUE} $$e", "LAB="],
+                 ["-s", "clean", "grade", f"ARGS={self.VALUE} $$e", "LAB="])):
+            done = self.call("make", *words, cwd=self.kit, **self.env)
+            self.assertEqual((done.returncode, done.stdout), (0, ""))
+            options, command = self.last_run()
+            self.assertEqual(command, ["make", *expected])
+            self.assertIn("CONCLAVE_MAKE=make", options)
+        self.assertEqual(self.call("make", cwd=self.kit, ENGINE_STATUS="2",
+                                   **self.env).returncode, 2)
+
+    def test_a_command_keeps_its_arguments_directory_and_status(self):
+        here, code, out = (self.bin / name for name in ("a", "b b", "c"))
+        for directory in here, code, out:
+            directory.mkdir()
+        words = ["rpc", "--only", self.VALUE, "", "--submission", "../b b",
+                 f"--json={out}/new.json"]
+        python = [sys.executable, "-BSc", (
+            "import runpy, sys; sys.platform = 'darwin'; del sys.argv[0];"
+            f"sys.path.insert(0, {str(self.kit / 'grader')!r});"
+            "runpy.run_path(sys.argv[0], run_name='__main__')")]
+        for name, start in ("grade", []), ("convert", python):
+            done = self.call(*start, f"../{self.kit.name}/grader/{name}",
+                             *words, cwd=here, ENGINE_STATUS="3", **self.env)
+            self.assertEqual(done.returncode, 3, done.stderr)
+            options, command = self.last_run()
+            self.assertEqual(
+                command, ["python3", f"{self.kit}/grader/{name}", *words])
+            self.assertEqual(values(options, "--workdir"), [str(here)])
+            self.assertCountEqual(values(options, "--volume"), [
+                f"{code}:{code}:ro",
+                *(f"{path}:{path}" for path in (self.kit, here, out))])
+
+    def test_the_terminal_is_passed_on(self):
+        for command in ["make", "learn"], ["grader/grade"]:
+            screen, terminal = pty.openpty()
+            self.addCleanup(os.close, screen)
+            self.addCleanup(os.close, terminal)
+            subprocess.run(command, cwd=self.kit, check=True, stdin=terminal,
+                           stdout=terminal, stderr=terminal,
+                           env={"PATH": str(self.bin), **self.env})
+            self.assertIn("--tty", self.last_run()[0])
+
+    def test_without_an_engine_one_message_says_what_to_install(self):
+        (self.bin / "docker").unlink()
+        for command in ["make", "grade", "test"], ["grader/grade"]:
+            done = self.call(*command, cwd=self.kit)
+            self.assertEqual(done.returncode, 2)
+            self.assertEqual(done.stderr.count("Install Docker or Podman"), 1)

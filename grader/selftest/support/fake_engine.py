@@ -1,6 +1,7 @@
 """A stand-in for the docker and podman commands. It logs each call as a line
 of JSON in $ENGINE_LOG, and $ENGINE_KIND says which engine it imitates. It
 refuses to publish a range that starts at one of the ports in $ENGINE_TAKEN.
+A command exits with $ENGINE_STATUS. The engine cannot see $ENGINE_UNSHARED.
 
 With $ENGINE_RUNS, `run` also runs the command, in a new network namespace.
 Like a real engine, it forwards published ports to an address of that namespace
@@ -88,6 +89,19 @@ def run_isolated(args):
     os.execvp("bwrap", [*command, "env", *env, *args[args.index("make"):]])
 
 
+def check_sharing(args):
+    """Runs the container script's search for its files. Docker shows an empty
+    directory in place of one that is not shared, and Podman refuses it."""
+    hidden = os.environ.get("ENGINE_UNSHARED")
+    if not hidden:
+        return 0
+    if os.environ["ENGINE_KIND"] == "podman":
+        print(f"Error: statfs {hidden}: no such file", file=sys.stderr)
+        return 125
+    return subprocess.call([word.replace(f"{hidden}/", "/absent/")
+                            for word in args[args.index("sh"):]])
+
+
 def install(directory, name):
     """Writes the command `name` into a directory."""
     path = directory / name
@@ -113,10 +127,14 @@ def main(args):
     elif any(f":{port}" in published for published in values(args, "--publish")
              for port in os.environ.get("ENGINE_TAKEN", "").split()):
         return 125
+    elif args[0] == "run" and "sh" in args:
+        return check_sharing(args)
     elif args[0] == "run" and os.environ.get("ENGINE_RUNS"):
         return run(args)
     elif args[0] == "run" and os.environ.get("ENGINE_HIDES"):
         run_isolated(args)
+    elif args[0] == "run":
+        return int(os.environ.get("ENGINE_STATUS", 0))
     return 0
 
 

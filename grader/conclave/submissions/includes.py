@@ -1,0 +1,171 @@
+"""Finds the #include lines that would fail in official grading.
+
+Official grading has only the kit and the submitted files, on a disk where the
+case of a name matters. A student's machine has more files, and may ignore
+case.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import pathlib
+import re
+from typing import Callable, Dict, Iterator, List, Mapping, Set, Tuple
+
+from basics.manifest import MANIFEST, TODAY, read_manifest
+
+from ..common import c_source
+from ..course import kit
+
+Files = Mapping[str, bytes]
+_INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(["<])([^">\n]+)', re.M)
+# One name in a .d file, where a backslash protects a space.
+_DEPENDENCY = re.compile(r"(?:\\[ #]|[^\s\\])+")
+
+
+def errors(root: pathlib.Path, out: pathlib.Path, headers: pathlib.Path,
+           copies: Mapping[pathlib.Path, Files]) -> Dict[Tuple[str, str], str]:
+    """Maps (lab, C file) to an error line, for each object in `out` for which
+    the compiler read such a file. `copies` has the lowest lab first, and
+    `headers` holds the originals of the labs' headers."""
+    listing = functools.lru_cache(maxsize=None)(os.listdir)
+    tops = root / "handout", root / "labs", headers, out / "obj" / "own"
+    submitted: Dict[str, bytes] = {}
+
+    @functools.lru_cache(maxsize=None)
+    def is_the_kits(path: str) -> bool:
+        return any(_has_exactly(str(top), path, listing) for top in tops) \
+            and not _is_added_to_labs(root, path)
+
+    found: Dict[Tuple[str, str], str] = {}
+    for folder, files in copies.items():
+        for name, content in files.items():
+            submitted[os.path.normpath(folder / name)] = content
+        for name in files:
+            read = _dependencies(root, f"{out}/obj/{folder.name}/{name}")
+            extra = [path for path in read
+                     if path not in submitted and not is_the_kits(path)]
+            if extra:
+                sources = {path: submitted[path] for path
+                           in (os.path.normpath(folder / name), *read)
+                           if path in submitted}
+                for line in _error_lines(root, sources, extra):
+                    found.setdefault((folder.name, name), line)
+    return found
+
+
+def warnings(root: pathlib.Path, directory: pathlib.Path, files: Files
+             ) -> List[str]:
+    """One for each such line in `files`, which were packed from the lab in
+    `directory`. The compiler stops at the first one in each file."""
+    known = {*files, *_kit_headers(root)}
+    found = []
+    for name, content in files.items():
+        for line, included, is_quoted in _includes(content):
+            if included.rpartition("/")[2] in known:
+                continue
+            reason = why_missing(root, directory, included) if is_quoted \
+                else _other_case(included, known)
+            if reason:
+                found.append(f"{directory.name}/{name}:{line} includes "
+                             f"{included}, which official grading will not "
+                             f"find: {reason}.")
+    return found
+
+
+def why_missing(root: pathlib.Path, directory: pathlib.Path, included: str
+                ) -> str:
+    """Why the lab in `directory` cannot include a file; "" if unknown."""
+    own = set(os.listdir(directory)) if directory.is_dir() else set()
+    reason = _other_case(included, own | _kit_headers(root))
+    # Only a build can tell whether a path into another lab works.
+    if reason or included.startswith("../"):
+        return reason
+    if os.path.isfile(directory / included):
+        return ("only the .c and .h files directly in a lab's directory are "
+                "submitted")
+    for other in sorted(directory.parent.glob("[0-9]*-*")):
+        if os.path.isfile(other / included):
+            return (f"it is in {other.name}, and a lab sees only the kit's "
+                    "headers and its own")
+    return ""
+
+
+def _other_case(included: str, names: Set[str]) -> str:
+    name = included.rpartition("/")[2]
+    same = sorted(other for other in names if other.lower() == name.lower())
+    if not same or name in same:
+        return ""
+    return f"the file is named {same[0]}, and names are case-sensitive"
+
+
+def _kit_headers(root: pathlib.Path) -> Set[str]:
+    return {*(name.rpartition("/")[2] for name in kit.originals(root)
+              if name.endswith(".h")),
+            *(path.name for pattern in ("*/*.h", "apps/*/*.h")
+              for path in (root / "handout").glob(pattern))}
+
+
+def _includes(content: bytes) -> Iterator[Tuple[int, str, bool]]:
+    """The line and name of each #include, and whether it uses quotes."""
+    code = c_source.without_comments(content.decode("utf-8-sig", "replace"))
+    for found in _INCLUDE.finditer(code):
+        yield 1 + code.count("\n", 0, found.end()), found[2], found[1] == '"'
+
+
+def _dependencies(root: pathlib.Path, stem: str) -> List[str]:
+    """The files from which STEM.o was compiled, without system headers."""
+    if not (stem.endswith(".c") and os.path.exists(f"{stem}.o")):
+        return []
+    try:
+        with open(f"{stem}.d", errors="surrogateescape") as file:
+            rule = file.read().replace("\\\n", "").partition("\n")[0]
+    except OSError:
+        return []
+    return [_absolute(str(root), word)
+            for word in _DEPENDENCY.findall(rule)[1:]]
+
+
+@functools.lru_cache(maxsize=1024)
+def _absolute(root: str, word: str) -> str:
+    return os.path.normpath(os.path.join(root, word.replace("\\", "")))
+
+
+def _has_exactly(top: str, path: str, listing: Callable[[str], List[str]]
+                 ) -> bool:
+    """Whether `path` is below `top`, and is spelled as it is on the disk."""
+    top = os.path.normpath(top)
+    if not path.startswith(f"{top}/"):
+        return False
+    for name in path[len(top) + 1:].split("/"):
+        if name not in listing(top):
+            return False
+        top += f"/{name}"
+    return True
+
+
+def _is_added_to_labs(root: pathlib.Path, path: str) -> bool:
+    """Whether a student has added this file to the workspace's labs/."""
+    name = path.removeprefix(f"{root}/labs/")
+    if name == path or name in kit.originals(root) or f"/{TODAY}/" in name:
+        return False
+    return (root / MANIFEST).is_file() and \
+        f"labs/{name}" not in read_manifest(root)
+
+
+def _error_lines(root: pathlib.Path, sources: Files, extra: List[str]
+                 ) -> Iterator[str]:
+    """A file outside the kit is an error only if the code gives its path.
+    Otherwise it belongs to a toolchain that CPATH or CFLAGS names."""
+    for path in extra:
+        name = os.path.basename(path)
+        places = [(source, line, included)
+                  for source, content in sources.items()
+                  for line, included, _ in _includes(content)
+                  if os.path.basename(included) == name]
+        # A macro may supply the name.
+        source, line, included = (*places, (next(iter(sources)), 1, name))[0]
+        if path.startswith(f"{root}/") or included.startswith(("/", "..")):
+            yield (f"{source}:{line}: error: {included}: No such file or "
+                   "directory in official grading\n")
