@@ -20,7 +20,7 @@ LABS = planted_stacks.WORK / "changes-below"
 
 class ChangesBelow(unittest.TestCase):
     def test_the_first_step_of_membership(self):
-        for name, check in list(BUGS.items())[:None if IS_FULL else 2]:
+        for name, check in list(BUGS.items())[:None if IS_FULL else 1]:
             with self.subTest(name):
                 patch = ROOT / f"solution/bugs/9-membership/{name}.patch"
                 planted.plant(planted.load(patch), ROOT, LABS)

@@ -5,15 +5,29 @@ docs/benchmarks.md; otherwise one bug of each kind is tried."""
 import unittest
 
 import planted_stacks
+from conclave.bugs import planted
 from conclave.course import discover
 from full_run import IS_FULL
 from paths import ROOT
 
-# For each lab: how many of its bugs count, and the tests of a later lab.
-EARLIER = {
-    "2-election": (7, "replication/leader_fails", "replication/swarm"),
-    "3-replication": (8, "kv/sets_and_gets", "kv/crashes", "kv/swarm"),
-    "4-persistence": (5, "kv/kept", "kv/crashes", "kv/swarm")}
+_CLUSTER = "agreement follower_fails leader_fails reconnection"
+_RESTARTS = "serves entries_survive one_restarts"
+_STORE = "sets_and_gets kept snapshot log_is_bounded"
+# Seeded bugs, and a later lab's tests of which at least one fails.
+EARLIER = [
+    ("own-vote-missing clock-of-32-bits never-again half-is-majority "
+     "leader-deaf-to-terms vote-before-term log-length-only",
+     "replication", "leader_fails swarm"),
+    ("method-big-endian dials-once reply-without-method length-counts-itself",
+     "replication", _CLUSTER),
+    ("applier-not-woken no-no-op commit-scan-stops", "persistence", _RESTARTS),
+    ("append-not-durable", "persistence", f"{_RESTARTS} majority_power"),
+    ("restored-keeps-last-applied", "persistence",
+     "restart_from_snapshot lagging_follower"),
+    ("index-is-enough", "kv", "sets_and_gets crashes swarm"),
+    ("no-syncs", "kv", _STORE),
+    ("rename-without-folder-sync snapshot-not-synced", "kv",
+     f"{_STORE} expiry_kept")]
 CURRENT = ("2-election", "3-replication", "4-persistence", "5-kv")
 PER_LAB = 5
 
@@ -31,36 +45,30 @@ def cluster_bugs(lab):
             yield bug, tests[-1]
 
 
-def culprits(cases, count, without=()):
-    """The results of the first `count` cases in which a test fails."""
-    found = []
-    for bug, tests in cases:
-        result = planted_stacks.grade(planted_stacks.write_stack(bug), *tests,
-                                      "-x", without=without)
-        if result.test:
-            found.append(result.culprit)
-            print(f"{bug.stage}/{bug.name}: {result.test}: {result.culprit!r}",
-                  flush=True)
-        if len(found) == count:
-            return found
-    raise AssertionError(f"only {len(found)} bugs make a test fail")
+def culprit_of(bug, tests, without=()):
+    found = planted_stacks.grade(planted_stacks.write_stack(bug), *tests, "-x",
+                                 without=without)
+    print(f"{bug.stage}/{bug.name}: {found}", flush=True)
+    assert found.test, f"{bug.name} fails none of {tests}"
+    return found.culprit
 
 
 class Rates(unittest.TestCase):
     def test_nine_in_ten_bugs_of_an_earlier_lab_are_named(self):
+        cases = [(name, [f"{lab}/{test}" for test in tests.split()])
+                 for names, lab, tests in EARLIER for name in names.split()]
         named = []
-        for lab in list(EARLIER)[:None if IS_FULL else 1]:
-            count, *tests = EARLIER[lab]
-            cases = ((bug, tests) for bug, _ in cluster_bugs(lab))
-            found = culprits(cases, count if IS_FULL else 1)
-            named += [culprit == lab for culprit in found]
+        for name, tests in cases[:None if IS_FULL else 1]:
+            patch, = ROOT.glob(f"solution/bugs/[1-4]-*/{name}.patch")
+            named.append(
+                culprit_of(planted.load(patch), tests) == patch.parent.name)
         print(f"{sum(named)} of {len(named)} bugs in an earlier lab are named")
         self.assertGreaterEqual(sum(named), 0.9 * len(named))
 
     def test_no_bug_of_the_current_lab_is_blamed_on_an_earlier_one(self):
         """As in a class, the student lacks the solution of the current lab."""
         for lab in CURRENT[:None if IS_FULL else 1]:
-            cases = ((bug, [test]) for bug, test in cluster_bugs(lab))
-            with self.subTest(lab):
-                found = culprits(cases, PER_LAB if IS_FULL else 1, [lab])
-                self.assertEqual(set(found), {""})
+            cases = list(cluster_bugs(lab))
+            for bug, test in cases[:PER_LAB if IS_FULL else 1]:
+                with self.subTest(bug.name):
+                    self.assertEqual(culprit_of(bug, [test], [lab]), "")
