@@ -91,7 +91,9 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
              "handed_in": newest_time(entry.paths)})
     _save_replaced(results, entries, rows)
     try:
-        attempts = penalties.attempts_of(inputs, list(rows.values()), labs)
+        with store.locked(results, "attempts"):
+            attempts = penalties.attempts_of(inputs, list(rows.values()), labs)
+            attempts.note_download([entry.student for entry in entries])
         return [dataclasses.replace(
             entry, attempt=attempts.counting(entry.student))
             for entry in entries]

@@ -17,6 +17,7 @@ from typing import List, Sequence, Tuple
 from conclave.course.course_file import CourseFile
 
 from .common.trouble import Trouble
+from .marks.attempts import Attempts
 from .reports import closing, page, stuck
 from .reports.inputs import Inputs, everyone
 from .results import pending, steps, store, summary
@@ -59,9 +60,10 @@ def write(out: pathlib.Path, inputs: Inputs,
     """Returns the lines for the terminal, and warnings."""
     checks = out / CHECKS
     current = pending.listed(checks)["submissions"]
-    rows, warnings = everyone(checks, [
+    teams, warnings = everyone(checks, [
         one for one in pending.with_pending(checks, summary.read_all(checks))
         if one.student in current], inputs, labs)
+    rows, chosen = Attempts(checks, teams, None).rows()
     rows = [one for one in rows if not one.meta.get("dropped")]
     found = closing.write_steps(
         out, inputs.plan.name, [(one, _status(one)) for one in rows],
@@ -84,6 +86,6 @@ def write(out: pathlib.Path, inputs: Inputs,
                       page.MISSING) if states[state]]
     lines += ["", f"For a lecture, without names: {out / stuck.PAGE}",
               f"For staff, by student: {out / stuck.TABLE}"]
-    return lines, warnings + [
+    return lines, warnings + chosen + [
         f"{label(one)} was not checked: {one.meta['pending']}"
         for one in rows if one.meta.get("pending")]

@@ -20,3 +20,7 @@ class Attempt(NamedTuple):
 def graded_in(meta: Mapping[str, Any]) -> Optional[Attempt]:
     """The attempt of a result; None if that is the download as it is."""
     return Attempt(*meta["attempt"]) if meta.get("attempt") else None
+
+
+def is_plain_clone(meta: Mapping[str, Any]) -> bool:
+    return any(kind == COMMIT for kind, *_ in meta.get("offered", ())[:1])

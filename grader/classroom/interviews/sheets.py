@@ -76,7 +76,8 @@ def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
     store.write_json(folder / _MADE,
                      {one.student: one.meta["sha256"] for one in rows})
     manual.write_template(folder / manual.INTERVIEW_TEMPLATE,
-                          f"Interview ({POINTS})", told.rows, told.comma)
+                          f"Interview ({POINTS}) [personal]", told.rows,
+                          told.comma)
     return len(rows)
 
 

@@ -87,7 +87,7 @@ def _about_classroom50(one: Graded, facts: Mapping[str, Any],
             "the clone has the submission {}, but scores.csv does not; "
             "collect the scores and download again", max(facts["uncollected"]))
     if not late or not facts.get("pushes") or one.meta.get("when_from") or \
-            one.student in late.listed:
+            one.student in late.submitted:
         return
     committed, pushed = facts["pushes"][0]
     if not pushed:

@@ -42,9 +42,9 @@ def _deadline_after(moment: datetime.datetime, one: Graded,
             if moment - due <= grace * lateness.MINUTE else "")
 
 
-def _has_no_work(one: Graded) -> bool:
+def has_no_work(one: Graded) -> bool:
     """A clone exists from the first day, so starter code is no work."""
-    return bool(one.meta.get("absent")) or not one.score and any(
+    return bool(one.meta.get("absent")) or not one.meta.get("score") and any(
         str(note).endswith(AS_HANDED_OUT)
         for note in one.meta.get("notes", ()))
 
@@ -55,7 +55,7 @@ def hold_back(rows: Sequence[Graded], late: Optional[Late]) -> None:
         if one.meta.get("pending") or one.score:
             continue
         due = _deadline_after(now(), one, late)
-        if due and (_has_no_work(one)
+        if due and (has_no_work(one)
                     or late and lateness.is_extended(one, late)):
             what = "nothing was submitted" if one.meta.get("absent") else \
                 "no test gives points"
@@ -69,7 +69,7 @@ def warnings(graded: Sequence[Graded], late: Optional[Late],
              listed_at: str) -> Iterator[str]:
     """About the students who have a grade. `listed_at` is when the last
     download was graded, or "" if that is unknown."""
-    missing = list(filter(_has_no_work, graded))
+    missing = list(filter(has_no_work, graded))
     if len(missing) > max(_USUAL_MISSING, _USUAL_MISSING_SHARE * len(graded)):
         yield notice(
             "many-missing",

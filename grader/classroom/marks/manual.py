@@ -1,14 +1,15 @@
 """Points that people graded, such as those for the written questions.
 
 Each column of points adds to the grade, and its maximum adds to the maximum.
-An empty cell is not a zero: the student stays pending until it is filled.
+An empty cell is not a zero: the student stays pending until it is filled,
+unless a partner has points in a column that is not personal.
 """
 
 from __future__ import annotations
 
 import pathlib
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Sequence, Tuple
+from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 from ..common import sheet
 from ..common.notice import notice
@@ -16,7 +17,8 @@ from ..common.trouble import CONFLICT, Trouble
 from ..results import store
 from ..results.store import Graded
 from ..roster.identity import Directory, Unknown, label, real_name
-from .points_table import ONLY_TOTAL, Column, is_total, read
+from .partners import submitter
+from .points_table import ONLY_TOTAL, PERSONAL, TEAM, Column, is_total, read
 
 TEMPLATE = "points.csv"  # in RESULTS/answers/, for the instructor to fill in
 INTERVIEW_TEMPLATE = "interview-points.csv"  # in RESULTS/interviews/
@@ -28,7 +30,14 @@ class Manual:
 
     most: float
     points: Dict[str, Tuple[float, str]] = field(default_factory=dict)
-    is_individual: bool = False  # partners do not share these points
+    shared: Dict[str, Tuple[float, str]] = field(default_factory=dict)
+    missing: Set[str] = field(default_factory=set)  # "Missing" in an export
+    scope: str = ""  # as in a Column
+    is_interview: bool = False
+
+    @property
+    def is_personal(self) -> bool:
+        return self.scope == PERSONAL if self.scope else self.is_interview
 
 
 def load(results: pathlib.Path) -> List[Column]:
@@ -103,10 +112,11 @@ def _is_interview(column: Column) -> bool:
         f"{column.name} {pathlib.Path(column.source).name}".lower()
 
 
-def resolved(columns: Sequence[Column], directory: Directory
+def resolved(columns: Sequence[Column], students: Sequence[Graded]
              ) -> Tuple[Dict[str, Manual], List[str]]:
     """The points by name and student, and warnings. Columns of one name from
     several files combine, as when graders split a class. Trouble."""
+    directory = Directory(students)
     entered = [(one, _by_student(one, directory)) for one in columns]
     found: Dict[str, Manual] = {}
     first: Dict[str, Column] = {}
@@ -117,7 +127,12 @@ def resolved(columns: Sequence[Column], directory: Directory
         other = first.setdefault(column.name.lower(), column)
         name = other.name
         manual = found.setdefault(name, Manual(column.most))
-        manual.is_individual |= _is_interview(column)
+        manual.is_interview |= _is_interview(column)
+        manual.scope = manual.scope or column.scope
+        if column.scope not in ("", manual.scope):
+            raise Trouble(
+                f"'{name}' is [{column.scope}] in {column.source} but "
+                f"[{manual.scope}] in another table; {CONFLICT}")
         if other.most != column.most:
             raise Trouble(
                 f"'{name}' is out of {other.most:g} in {other.source} but out "
@@ -135,17 +150,66 @@ def resolved(columns: Sequence[Column], directory: Directory
                     "second-used", "{}; the second was used", text))
             manual.points[student] = (row["points"], row["comment"] or comment)
     for column, _ in entered:  # Gradescope's rows without a submission
-        points = found[first[column.name.lower()].name].points
+        manual = found[first[column.name.lower()].name]
         for student in _by_student(column, directory, True):
             whose = directory.row(student)
-            if not (whose.meta.get("absent") or whose.meta.get("with")
-                    or student in points):
-                missing[student], points[student] = label(whose), (0.0, "")
+            if not (whose.meta.get("absent") or student in manual.points):
+                missing[student] = label(whose)
+                manual.points[student] = 0.0, ""
+                manual.missing.add(student)
     if missing:
         warnings.append(notice(
             "no-manual-submission", "Gradescope has no submission from {}, "
             "who got 0 manual points", "; ".join(missing.values())))
+    tables: Dict[str, List[Manual]] = {}
+    for column in columns:
+        tables.setdefault(column.source, []).append(
+            found[first[column.name.lower()].name])
+    for name, manual in found.items():
+        warnings += _share(name, manual, students, list(tables.values()))
     return found, warnings
+
+
+def _share(name: str, column: Manual, students: Sequence[Graded],
+           tables: Sequence[List[Manual]]) -> List[str]:
+    """Fills the empty cells of a column from partners. Returns warnings."""
+    if column.is_personal:
+        return []
+    # A comment may be about any column of its table.
+    related = [other for table in tables
+               if any(other is column for other in table) for other in table]
+    teams: Dict[str, List[Graded]] = {}
+    for row in students:
+        teams.setdefault(submitter(row), []).append(row)
+    filled = []
+    for row in students:
+        partner = _giver(column, teams[submitter(row)])
+        if row.student in column.points or partner is None:
+            continue
+        points, comment = column.points[partner.student]
+        is_private = any(other.is_personal or row.student in other.points
+                         for other in related)
+        column.shared[row.student] = points, "" if is_private else comment
+        if not row.meta.get("dropped"):
+            filled.append(f"{label(row)} (from {label(partner)})")
+    return [notice(
+        "partners-points", "the empty cells of '{}' were filled with a "
+        "partner's points for {}. Add [team] to the column's heading if that "
+        "is right, or [personal] if each student earns these points alone",
+        name, "; ".join(filled))] if filled and not column.scope else []
+
+
+def _giver(column: Manual, team: Sequence[Graded]) -> Optional[Graded]:
+    """The member whose points the others get. It is the one whose upload
+    counts, or else any if they agree. If the column is not declared, it must
+    be a member who has submitted."""
+    givers = [row for row in team if row.student in column.points
+              and row.student not in column.missing
+              and (column.scope == TEAM or row.meta.get("has_upload")
+                   or not row.meta.get("with"))]
+    givers = [row for row in givers if not row.meta.get("with")] or givers
+    is_agreed = len({column.points[row.student][0] for row in givers}) == 1
+    return givers[0] if is_agreed else None
 
 
 def _by_student(column: Column, directory: Directory, missing: bool = False

@@ -14,7 +14,7 @@ from conclave.course.course_file import CourseFile
 from ..common.notice import notice
 from ..common.trouble import Trouble
 from ..marks import (attempts, deadlines, doubts, lateness, manual, marks,
-                     overrides)
+                     overrides, partners)
 from ..results import pending, store, summary
 from ..results.store import Graded
 from ..roster import identity
@@ -29,6 +29,7 @@ class Grades(NamedTuple):
     policy: marks.Policy
     marks: List[marks.Mark]
     warnings: List[str]
+    attempts: attempts.Attempts
 
 
 class Term:
@@ -45,14 +46,14 @@ class Term:
         """Trouble."""
         own = pending.with_pending(results, summary.read_all(results))
         labs = list(marks.full_marks(own))
-        rows, warnings = everyone(results, own, inputs, labs)
-        directory = identity.Directory(rows)
-        late = self.policy(results, inputs, rows, labs, warnings)
-        submitted = attempts.Attempts(results, rows, late)
+        teams, warnings = everyone(results, own, inputs, labs)
+        late = self.policy(results, inputs, teams, labs, warnings)
+        submitted = attempts.Attempts(results, teams, late)
         submitted.hold_back(inputs.sources)
-        warnings += submitted.warnings()
+        rows, chosen = submitted.rows()
+        directory = identity.Directory(rows)
         deadlines.hold_back(rows, late)
-        points, more = manual.resolved(inputs.columns, directory)
+        points, more = manual.resolved(inputs.columns, rows)
         # Until a result exists, test names cannot be checked.
         waits = not labs and any(one.meta.get("pending") for one in rows)
         decisions, repeated = overrides.combined(overrides.resolved(
@@ -63,7 +64,7 @@ class Term:
         policy = marks.Policy(late, decisions, points, inputs.excuses_missing,
                               sample and set(sample))
         return Grades(own, rows, policy, marks.mark_all(rows, policy),
-                      warnings + more + repeated)
+                      warnings + chosen + more + repeated, submitted)
 
     def penalties(self, results: pathlib.Path) -> List[lateness.Spent]:
         """Of everyone who submitted. Trouble."""
@@ -100,10 +101,12 @@ class Term:
         first = next((one for one in store.each(results) if one.labs), None)
         labs = [lab["name"] for lab in first.labs] if first else []
         inputs = self.inputs(results)
-        rows, _ = everyone(results, own, inputs, labs)
-        late = self.policy(results, inputs, rows, labs, [])
+        teams, _ = everyone(results, own, inputs, labs)
+        late = self.policy(results, inputs, teams, labs, [])
+        submitted = attempts.Attempts(results, teams, late)
         if late and late.earlier:  # Its slip days may select another attempt.
-            attempts.Attempts(results, rows, late).hold_back(inputs.sources)
+            submitted.hold_back(inputs.sources)
+        rows, _ = submitted.rows()
         spent = [(one, lateness.penalty_of(one, late)
                   if late and not one.meta.get("absent")
                   else lateness.Penalty()) for one in rows]
@@ -117,8 +120,8 @@ class Term:
         return spent
 
     def policy(self, results: pathlib.Path, inputs: Inputs,
-               rows: Sequence[Graded], labs: Sequence[str], warnings: List[str]
-               ) -> Optional[lateness.Late]:
+               teams: Sequence[partners.Team], labs: Sequence[str],
+               warnings: List[str]) -> Optional[lateness.Late]:
         """A lab's late policy, with the slip days used before it. Trouble."""
         late = _late(results, inputs, labs, warnings)
         if late is None:
@@ -134,6 +137,7 @@ class Term:
                           "results directory of another lab (paths start at "
                           f"{results})")
         inputs.earlier = [] if missing else list(earlier)
+        rows = partners.members(teams)
         late, more = lateness.resolved(late, rows, bool(inputs.rosters), {
             earlier[path]: self.penalties(path) for path in inputs.earlier})
         if missing:
@@ -150,10 +154,10 @@ class Term:
 def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
                 ) -> attempts.Attempts:
     """For submissions that need not be graded yet. Trouble."""
-    rows, _ = everyone(inputs.results, own, inputs, labs)
+    teams, _ = everyone(inputs.results, own, inputs, labs)
     term = Term(inputs.plan, inputs.table_format)
-    return attempts.Attempts(inputs.results, rows, term.policy(
-        inputs.results, inputs, rows, labs, []))
+    return attempts.Attempts(inputs.results, teams, term.policy(
+        inputs.results, inputs, teams, labs, []))
 
 
 def _locate(inputs: Inputs, name: str) -> pathlib.Path:

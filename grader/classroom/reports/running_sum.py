@@ -56,7 +56,10 @@ def grade_text(one: Graded, mark: Mark, gradebooks: Gradebooks = Gradebooks()
                if step not in summed]
     if remarks:
         parts += ["", "Included above:", *remarks]
-    if one.meta.get("with"):
+    if one.meta.get("has_upload"):
+        parts += ["", "Your team's grade is for the upload of "
+                  f"{one.meta['with_name']}."]
+    elif one.meta.get("with"):
         parts += ["", f"Submitted together with {one.meta['with_name']}."]
     if mark.why:
         heading = "Why it is 0" if mark.final <= 0 else "Look at this first"

@@ -16,6 +16,7 @@ from typing import Dict, Iterator, List, Tuple
 from ..marks import marks
 from ..marks.marks import Mark
 from ..marks.overrides import EVERYBODY
+from ..marks.partners import submitter
 from ..results import for_student, store
 from ..results.store import Graded
 from ..roster import matching
@@ -33,7 +34,7 @@ class SharedWork:
         self._told = told
         self._teams: Dict[str, List[Graded]] = collections.defaultdict(list)
         for row in (*told.rows, *told.dropped):
-            self._teams[_submitter(row)].append(row)
+            self._teams[submitter(row)].append(row)
 
     def is_shared(self, row: Graded) -> bool:
         """Whether other students may see this student's page on a platform.
@@ -41,12 +42,12 @@ class SharedWork:
         if row.meta.get("partners") or matching.may_be_canvas_group(row):
             return True
         return any(member.meta.get("with") and not member.meta["submission"]
-                   for member in self._teams[_submitter(row)])
+                   for member in self._teams[submitter(row)])
 
     def score(self, row: Graded) -> float:
         """The members' grade if all have the same, or else the work's."""
         members = {*row.meta.get("partners", ()), *(
-            member.student for member in self._teams[_submitter(row)])}
+            member.student for member in self._teams[submitter(row)])}
         totals = {self._told.mark_of(member).total for member in members
                   if member in self._told.all_marks}
         own = self._told.mark_of(row.student)
@@ -76,10 +77,6 @@ class SharedWork:
                 work.folder / store.FOR_STUDENT / for_student.GRADE,
                 grade_text(work, mark) + _REMARK)
             yield work, mark
-
-
-def _submitter(row: Graded) -> str:
-    return str(row.meta.get("with") or row.student)
 
 
 def _anonymous(row: Graded, folder: pathlib.Path) -> Graded:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import pathlib
 import shutil
 from dataclasses import dataclass, field
-from typing import Dict, List
+from typing import Dict, List, Optional
 
 from ..common.trouble import Trouble
 from . import store
@@ -28,6 +28,11 @@ class Record:
     # Each time that was given for it, the newest last. "" stands for none.
     times: List[str] = field(default_factory=list)
     is_timed_by_moodle: bool = False
+    # Kits up to 1.12 did not store the following. See marks/repeats.py.
+    content: str = ""             # a digest of only the code and the answers
+    source: Optional[str] = None  # of the last time
+    # The times of earlier uploads of these files, each with its source.
+    repeats: Dict[str, str] = field(default_factory=dict)
 
 
 History = Dict[str, List[Record]]  # by student, the last graded one last
@@ -56,6 +61,7 @@ def record_of(history: History, one: Graded) -> Record:
     found = next((old for old in records if (old.work, old.submission) == key),
                  Record(key[0], "", key[1], bool(one.meta.get("late"))))
     found.upload = one.meta.get("upload", "")
+    found.content = one.meta.get("content", "")
     records[:] = [*(old for old in records if old is not found), found]
     return found
 

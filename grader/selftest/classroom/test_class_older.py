@@ -5,6 +5,7 @@ Each kit is taken from git and grades a class itself."""
 import io
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -12,6 +13,7 @@ import tarfile
 
 import downloads
 from class_results import Results
+from full_run import IS_FULL
 from paths import ROOT, SUPPORT
 
 SLOW = 60
@@ -52,6 +54,30 @@ CORRECTIONS = [
      grading("rpc") + " --overrides style.json --manual q.csv"),
     ({"late.json": late(2)}, "--report election-results --late late.json"),
     ({}, "--term --out term.csv")]
+# Each student's partner, day of submission and code. Only ada's team and eve's
+# were graded wrongly: ada's upload is too late, and fay missed the quiz.
+UPLOADS = {"ada": ("abe", 9, "bad"), "abe": ("", 1, "good"),
+           "bea": ("ben", 1, "bad"), "ben": ("", 2, "good too"),
+           "cem": ("cia", 2, "good copy"), "cia": ("", 1, "good copy"),
+           "eve": ("fay", 1, "good again")}
+TEAMS = [({
+    "course.ini": "[course]\nname = C\nzone = UTC\npartners =\n" + "".join(
+        f"  {name}, {partner}\n" for name, (partner, _, _) in UPLOADS.items()
+        if partner) + "[late]\npercent_a_day = 20\n"
+                      "[lab rpc]\ndue = 2026-10-01\n",
+    "rpc.csv": "id,submitted\nfay,\n" + "".join(
+        f"{name},2026-10-0{day} 10:00\n"
+        for name, (_, day, _) in UPLOADS.items()),
+    "q.csv": "Name,Total Score,Max Points,Status,1: Quiz (9.0 pts)\n"
+             "fay,,9,Missing,\n" + "".join(
+                 f"{name},4,9,Graded,4\n"
+                 for name in ("ada", "bea", "cem", "eve")),
+    **{f"rpc/{name}/1-rpc/a.c": f"int {code};"
+       for name, (_, _, code) in UPLOADS.items()}},
+    grading("rpc") + " --manual q.csv")]
+# Since kit 1.5, partners have shared one submission time.
+TEAM_KITS = ("354719f2", "0bcb6f6b", "06caabf1", "b101a9b6", "f63cac10",
+             "4a2b07ea", "ace6937f", "809f47b1")
 
 
 class Older(Results):
@@ -164,6 +190,27 @@ class Older(Results):
             ({"roster.csv": "id\nada\n"}, "--term --out term.csv")]),
             wanted[1:2], self.said)
         self.assertIn("cem: 0 of 10 -> dropped", self.said)
+
+    def test_teams_keep_their_grades_unless_those_were_wrong(self):
+        self.write("rpc.py", (SUPPORT / "fake_grade.py").read_text())
+        for commit in TEAM_KITS if IS_FULL else TEAM_KITS[-1:]:
+            with self.subTest(commit):
+                self.check_teams(commit)
+
+    def check_teams(self, commit):
+        def finals():
+            rows = self.table(f"{commit}/rpc-results/marks.csv", "student")
+            return {name: row["final"] for name, row in rows.items()}
+
+        shutil.rmtree(self.folder / "kit", ignore_errors=True)
+        self.extract(commit)
+        self.play(self.folder / "kit", commit, TEAMS)
+        before = finals()
+        self.play(ROOT, commit, [({}, "--report rpc-results")])
+        corrected = {"ada": "5", "abe": "5", "fay": "1"}
+        self.assertEqual(finals(), {**before, **corrected}, self.said)
+        self.assertEqual(re.findall(r"(?m)^  (\w+): .* -> ", self.said),
+                         sorted(corrected))
 
     def test_kit_1_3(self):
         self.check_term("41c5bcdc")

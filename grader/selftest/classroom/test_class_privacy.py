@@ -15,6 +15,9 @@ from full_run import IS_FULL
 # Markers: days late after each member's extension, and interview points.
 DAYS = {"ann": "23", "bob": "17"}
 INTERVIEW = {"ann": "7.31", "bob": "6.47"}
+# The table also has the team's points, in the first member's row.
+QUESTIONS = {"ann": "0", "bob": ""}
+PERSONAL = ("Interview (10)", "Oral (10) [personal]", "Oral (10)")
 DECISIONS = ({"test": "rpc/b", "score": 1}, {"lab": "rpc", "score": "-1"},
              {"total": "-50 %"}, {"total": "excused"})
 WORKSHEET = ("Identifier,Full name,Status,Group,Grade,Maximum grade,"
@@ -77,9 +80,10 @@ class Teams(Results):
                 "free_days": 99, "extensions": {
                     "ann": "2026-10-02", "bob": "2026-10-08"}})
             options += "--manual", self.write(
-                "../i.csv", "name,Interview (10),comment\n" + "".join(
-                    f"{name},{points},{name}-REMARK\n"
-                    for name, points in INTERVIEW.items()))
+                "../i.csv",
+                f"name,Questions (20) [team],{PERSONAL[number % 3]},comment\n"
+                + "".join(f"{name},{QUESTIONS[name]},{points},{name}-REMARK\n"
+                          for name, points in INTERVIEW.items()))
             for decision in DECISIONS if IS_FULL else [DECISIONS[number % 4]]:
                 self.write("overrides.json", [
                     {"student": name, "reason": f"{name}-REASON", **decision}

@@ -41,10 +41,12 @@ def run_terms(test, kind, usual, step, cases):
 
 class Terms(InstantClass):
     def test_a_grade_follows_the_guide_or_its_change_is_named(self):
-        run_terms(self, SlipperyTerm, "25", 1, {
+        run_terms(self, SlipperyTerm, "15:29", 1, {
             "wrong grades", "unrequested falls", "earlier attempts",
             "running extensions", "held grades", "limited slip days",
-            "slip days decide"})
+            "slip days decide", "first times", "corrected times",
+            "too late for a team", "absent partners", "withheld comments",
+            "shared undeclared points"})
 
 
 @unittest.skipUnless(shutil.which("git"), "needs git")

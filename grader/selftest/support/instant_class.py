@@ -50,7 +50,7 @@ class InstantClass(Results):
             self.put(facts.pop("student"), [
                 one_lab(lab, [one_test(f"{lab}/a", score, 10)])
                 for lab in bench.labs], students, **facts, score=score,
-                sha256=work, work=work, options=chosen.told(),
+                sha256=work, work=work, content=work, options=chosen.told(),
                 kit=bench.version, grader=bench.kit)
             (students / entry.student / "submission/a.c").write_bytes(text)
         return []

@@ -13,15 +13,14 @@ import os
 import random
 import re
 import shutil
-import zipfile
 
 import term_model as model
-from classroom.results import store
-from term_model import EXCUSED, HELD, PENDING
+import term_tables
+from term_checks import Checks
+from term_model import EXCUSED, HELD, NAMES, PENDING, Work
 
 LABS = ("rpc", "election", "replication")
-NAMES = ("ann", "bob", "cem", "dee")
-POINTS = ("a/q.csv", "b/q.csv", "interview.csv")
+POINTS = tuple(model.TABLES)
 OVERRIDES = ("a/decided.json", "b/decided.json", "week3.json")
 OWN_LATE = {"grace_minutes": (150,), "percent_a_day": (0, 50),
             "most_percent": (30, 100), "closed_after_days": (0, 1, 6),
@@ -37,19 +36,7 @@ def keys(values):
     return "".join(f"{key} = {value}\n" for key, value in values.items())
 
 
-def counted(facts, extended):
-    """Each student's attempts, and whether those of other labs earn points."""
-    found = []
-    for name, lab in facts.labs.items():
-        for student in facts.students:
-            work = model.attempt_of(facts, lab,
-                                    model.author_of(facts, lab, student))
-            found.append((work, name == extended or model.penalty(
-                facts, lab, student, work[1])[0] < 100))
-    return found
-
-
-class Term:
+class Term(Checks):
     """One generated term in the current directory of a Results test."""
 
     def __init__(self, test, seed):
@@ -73,7 +60,7 @@ class Term:
                                    most_percent=100)
         self.in_force = {name: set() for name in self.facts.labs}
         self.texts, self.log, self.posted_ex = {}, [], set()
-        self.downloads = {}
+        self.downloads, self.order = {}, list(self.facts.students)
         self.uploads, self.counts = 0, collections.Counter()
         self.is_from_canvas = seed % 2 == 1  # File names have attempts' ids.
         last = list(
@@ -87,6 +74,9 @@ class Term:
             for student in rng.sample(self.facts.students, 2):
                 self.submit(name, student)
         self.pair("", rng.choice(self.facts.students))
+        if seed % 3 == 2:  # One lab has every kind of manual points.
+            for file in POINTS:
+                self.enter_points(LABS[0], "", file)
 
     def run(self):
         rng, facts = self.rng, self.facts
@@ -102,7 +92,10 @@ class Term:
                 *[self.submit] * 5, self.regrade, self.extend, self.extend,
                 self.pair, self.enter_points, self.enter_points,
                 self.override, self.override, self.excuse, self.withdraw,
-                self.drop, self.relocate, self.submit_after_closing))
+                self.drop, self.relocate, self.submit_after_closing,
+                self.submit_again, self.submit_again, self.submit_copy,
+                self.correct_time, self.pair_for_lab, self.enter_points,
+                self.shuffle_rows))
             self.log.append(f"{action.__name__} {name} {student}")
             before = copy.deepcopy(facts)
             action(name, student)
@@ -123,14 +116,43 @@ class Term:
 
     # Actions
 
-    def submit(self, name, student, hours=None):
+    def submit(self, name, student, hours=None, like=None):
         rng = self.rng
-        score = rng.choice((0, 3, 8, 10, 10))
-        hours = hours or rng.choice((-5, -5, 1, 25, 49, 71, 90, 130, 200))
+        hours = hours or rng.choice((-9, -5, 1, 25, 49, 71, 90, 130, 200))
+        self.uploads += 1
         if self.is_from_canvas:  # No two uploads have the same time.
-            self.uploads += 1
             hours = math.floor(hours) + self.uploads / 60
-        self.facts.labs[name].work[student] = score, hours
+        work = like or Work(rng.choice((0, 3, 8, 10, 10)), files=self.uploads)
+        self.facts.labs[name].work[student] = work._replace(hours=hours)
+
+    def submit_again(self, name, student, source=None):
+        """Files that were graded are uploaded again, after all others."""
+        lab = self.facts.labs[name]
+        if (source or student) in lab.work:
+            self.report(name)
+            graded = lab.graded[source or student]
+            last = max(work.hours for work in (
+                *graded, *lab.graded.get(student, ()), *lab.work.values()))
+            self.submit(name, student, last + self.rng.choice((2, 24, 120)),
+                        self.rng.choice(graded))
+
+    def submit_copy(self, name, student):
+        self.submit_again(name, student, self.rng.choice(
+            model.team_of(self.facts, self.facts.labs[name], student)))
+
+    def correct_time(self, name, student):
+        """The staff had mistyped the time of a student's only upload."""
+        lab = self.facts.labs[name]
+        if self.is_from_canvas or student not in lab.work:
+            return
+        self.report(name)
+        if set(lab.graded[student]) == {lab.work[student]}:
+            self.submit(name, student, like=lab.work[student])
+            lab.graded[student] = [lab.work[student]]
+            _, times = self.files(name)[0]["times.csv"]
+            self.write(f"{name}/times.csv", times)
+            self.checked("--report", f"{name}-results")
+            self.counts["corrected times"] += 1
 
     def submit_after_closing(self, name, student):
         if student in self.facts.labs[name].work:
@@ -149,19 +171,23 @@ class Term:
         extensions[student] = days + self.rng.randint(1, 4), self.rng.choice(
             ("course", "times.csv", "more.json"))
 
-    def pair(self, _, student):
-        other = self.rng.choice(self.facts.students)
-        self.facts.team = (student, other) if other != student else ()
+    def some_team(self, student):
+        others = self.rng.choices(self.facts.students, k=2)
+        team = tuple(dict.fromkeys([student, *others]))
+        return team if len(team) > 1 else ()
 
-    def enter_points(self, name, _):
-        points, rng = self.facts.labs[name].points, self.rng
-        file = rng.choice(POINTS)
-        taken = {who for other, rows in points.items() for who in rows
-                 if other != file
-                 and model.column_of(other) == model.column_of(file)}
-        points[file] = {who: rng.choice((0, 5, 10))
-                        for who in self.facts.students
-                        if who not in taken and rng.random() < 0.75}
+    def pair(self, _, student):
+        self.facts.team = self.some_team(student)
+
+    def pair_for_lab(self, name, student):
+        self.facts.labs[name].team = self.some_team(student)
+
+    def enter_points(self, name, _, file=None):
+        term_tables.fill(self.rng, self.facts.labs[name].points,
+                         file or self.rng.choice(POINTS), self.facts.students)
+
+    def shuffle_rows(self, *_):
+        self.rng.shuffle(self.order)
 
     def override(self, name, student):
         lab, rng = self.facts.labs[name], self.rng
@@ -218,15 +244,12 @@ class Term:
         times = "id,submitted,extension\n" + "".join(
             f"{who},{time(name, lab.work[who][1]) if who in lab.work else ''},"
             f"{until('times.csv').get(who, '')}\n"
-            for who in self.facts.students)
+            for who in self.order)
         found = {"times.csv": ("--roster", times)}
         if until("more.json"):
             found["more.json"] = "--late", {"extensions": until("more.json")}
         for file, rows in lab.points.items():
-            column = model.column_of(file)
-            found[file] = "--manual", (
-                f"name,{column} ({model.MANUAL[column]})\n"
-                + "".join(f"{who},{rows[who]}\n" for who in rows))
+            found[file] = "--manual", term_tables.text(file, rows, self.order)
         for (who, kind), (value, file) in sorted(
                 lab.overrides.items(), key=lambda one: one[0][1] == "bonus"):
             entry = {"total": value} if kind in ("total", HELD) else {
@@ -247,8 +270,10 @@ class Term:
             f"partners = {', '.join(facts.team)}\n[late]",
             keys(facts.late),
             *(f"[lab {name}]\ndue = {time(name, 0)}\n{keys(lab.late)}"
-              "extensions =" + "".join(f"\n  {who}: {when}" for who, when
-                                       in extensions[name].items())
+              + ("" if lab.team is None
+                 else f"partners = {', '.join(lab.team)}\n")
+              + "extensions =" + "".join(f"\n  {who}: {when}" for who, when
+                                         in extensions[name].items())
               for name, lab in facts.labs.items())]))
 
     def command(self, *words):
@@ -271,27 +296,29 @@ class Term:
         """The start of a command. New work comes in a new download."""
         facts, results = self.facts, f"{name}-results"
         lab = facts.labs[name]
-        counting = {who: model.attempt_of(facts, lab, who) for who in lab.work
-                    if model.author_of(facts, lab, who) == who}
+        counting = {who: model.own_attempt(facts, lab, who)
+                    for who in lab.work}
         if self.downloads.get(name) == (lab.work, counting):
             return "--report", results
         self.downloads[name] = dict(lab.work), counting
         download = f"{name}/download-{len(self.log)}"
         for student, work in lab.work.items():
             self.upload(download, name, student, *work)
-            if counting.get(student) == work:
+            # Only Canvas's names show that the same files are a new upload.
+            if counting[student] == work or not self.is_from_canvas \
+                    and counting[student].files == work.files:
                 lab.graded.setdefault(student, []).insert(0, work)
-            elif student in counting:
+            else:
                 self.counts["earlier attempts"] += 1
         return download, "--lab", name, "--out", results
 
-    def upload(self, download, name, student, score, hours):
+    def upload(self, download, name, student, score, hours, files):
         number = re.sub(r"\D", "", time(name, hours))
         ids = (f"_{'LATE_' if hours > 0 else ''}{NAMES.index(student) + 1}_"
                f"{number}_a")
         self.write(f"{download}/{student}"
                    f"{ids if self.is_from_canvas else ''}.c",
-                   f"{score} {hours} {student} {name}")
+                   f"{score} {files}")
 
     def report(self, name):
         """Edits the files of all labs, and names only what is new to one."""
@@ -311,8 +338,7 @@ class Term:
             gone = self.in_force[lab] - set(files[lab][0]) - {"more.json"}
             for file in gone if lab != name else ():
                 self.write(f"{lab}/{file}", [] if file in OVERRIDES else
-                           f"name,{model.column_of(file)} "
-                           f"({model.MANUAL[model.column_of(file)]})\n")
+                           term_tables.text(file, {}, ()))
         contents, known = files[name][0], self.in_force[name]
         options = [(option, self.top / name / file)
                    for file, (option, _) in contents.items()
@@ -335,9 +361,10 @@ class Term:
         """Whether the choice of an attempt may need the earlier labs."""
         lab = self.facts.labs[name]
         for student in self.facts.students:
-            author = model.author_of(self.facts, lab, student)
-            works = {lab.work.get(author), *lab.graded.get(author, ())}
-            for _, hours in works if len(works) > 1 else ():
+            works = {work for member in model.team_of(self.facts, lab, student)
+                     for work in (lab.work.get(member),
+                                  *lab.graded.get(member, ())) if work}
+            for _, hours, _ in works if len(works) > 1 else ():
                 least, most = (model.penalty(self.facts, lab, student, hours,
                                              spent=days)[0] for days in (0, 9))
                 if least < most == 100:
@@ -390,91 +417,3 @@ class Term:
             else:
                 self.test.assertAlmostEqual(
                     float(rows[student]["total, %"]), total, delta=0.011)
-
-    # Properties
-
-    def wanted(self):
-        return {key: grade for key, grade in model.grades(self.facts).items()
-                if key[1] not in self.facts.dropped}
-
-    def check_fairness(self, action, facts, name, student):
-        before, after = model.grades(facts), model.grades(self.facts)
-        lab, test = facts.labs[name], self.test
-        is_first = action == "submit" and student not in lab.work and \
-            student not in facts.team and not lab.points and not lab.overrides
-        if action == "extend" and \
-                counted(facts, name) != counted(self.facts, name):
-            return  # The work that counts now may be worse, or use slip days.
-        for key, old in before.items():
-            if action in ("submit", "regrade", "extend", "override", "excuse"
-                          ) and key[1] != student and not (
-                    key[1] in facts.team and student in facts.team):
-                test.assertEqual(after[key], old)
-            if isinstance(old, tuple) and isinstance(after[key], tuple) and (
-                    action == "extend" or is_first and (
-                        key[0] == name or after[name, student] == (
-                            0, model.TESTS))):
-                test.assertGreaterEqual(after[key], old)
-
-    def check_files(self, name):
-        """Every file and page has the model's total."""
-        test, results = self.test, self.top / f"{name}-results"
-        rows = test.table(results / "marks.csv", "name")
-        page = (results / "index.html").read_text()
-        posted = test.table(results / "canvas.csv", "Student") \
-            if (results / "canvas.csv").exists() else {}
-        test.assertFalse(self.facts.dropped & set(rows))
-        counted = [row["status"] for row in rows.values()
-                   if row["status"] not in (PENDING, EXCUSED)]
-        absent = counted.count("no submission")
-        self.counts["many missing"] += "have no work in this lab" in page
-        test.assertEqual("have no work in this lab" in page,
-                         absent > 1 and 4 * absent > len(counted))
-        test.assertFalse(any("Quiz (2)" in row for row in posted.values()))
-        for (lab, student), grade in self.wanted().items():
-            if lab != name:
-                continue
-            row, is_number = rows[student], isinstance(grade, tuple)
-            final = f"{grade[0]:g}" if is_number else ""
-            test.assertEqual(
-                (row["final"], row["out of"] if is_number else row["status"]),
-                (final, str(grade[1]) if is_number else grade), (name, row))
-            test.assertEqual(row["id"], str(NAMES.index(student) + 41))
-            total = f"{final} of {grade[1]} points" if is_number else \
-                "not graded yet" if grade == PENDING else grade
-            folder = results / "students" / row["student"]
-            text = (folder / "for-student/grade.txt").read_text()
-            test.assertTrue(text.splitlines()[0].endswith(f": {total}"), text)
-            test.assertEqual(store.read_json(folder / "grade.json").get(
-                "final"), grade[0] if is_number else None)
-            line, = re.findall(f"<tr>.*>{student}</span>.*", page)
-            test.assertEqual("".join(re.findall("<b .*?>(.*?)</b>", line)),
-                             final)
-            if posted:
-                test.assertEqual(
-                    posted[student][f"{name} (1)"],
-                    self.missing if row["status"] == "no submission" else
-                    "EX" if grade == EXCUSED or student in
-                    self.facts.labs[name].canvas_ex else final)
-            self.counts["running extensions"] += "so far" in row["why"]
-            self.counts["limited slip days"] += "allows" in row["steps"]
-            self.counts["held grades"] += "held back" in row["why"]
-            shown = store.read_json(folder / "for-student/result.json")
-            if is_number and shown["labs"]:
-                test.assertEqual(shown["score"], grade[0])
-            if grade != PENDING:
-                test.assertIn(text, self.feedback(name))
-
-    def feedback(self, name):
-        """The text of all the lab's feedback archives."""
-        text = ""
-        for path in self.top.glob(f"{name}-results/feedback-*.zip"):
-            with zipfile.ZipFile(path) as sent:
-                for file in sent.namelist():
-                    content = sent.read(file).decode()
-                    if content.startswith("Your team's work"):
-                        self.test.assertNotRegex(content, "Agreed|days? late")
-                    elif not file.endswith("/report.txt"):
-                        self.test.assertEqual(content[:3], file[:3])  # its own
-                        text += content
-        return text

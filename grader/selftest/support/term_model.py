@@ -8,21 +8,40 @@ import math
 from dataclasses import dataclass, field
 from itertools import takewhile
 from types import SimpleNamespace
+from typing import NamedTuple
 
 PENDING, EXCUSED, HELD = "pending", "excused", "held"
-TESTS, MANUAL = 10, {"Questions": 20, "Interview": 10}  # their maxima
+NAMES = ("ann", "bob", "cem", "dee")
+TESTS, MISSING = 10, "Missing"
+PERSONAL, TEAM, UNDECLARED = "personal", "team", "undeclared"
+# The columns of manual points with their maxima, and the tables that have them
+MANUAL = {"Questions": (20, UNDECLARED), "Interview": (10, PERSONAL),
+          "Design": (10, TEAM), "Oral": (10, PERSONAL), "Style": (10, TEAM),
+          "1: Quiz": (10, UNDECLARED)}
+TABLES = {"a/q.csv": ["Questions"], "b/q.csv": ["Questions"],
+          "interview.csv": ["Interview"], "mixed.csv": ["Design", "Oral"],
+          "style.csv": ["Style"], "gradescope.csv": ["1: Quiz"]}
+
+
+class Work(NamedTuple):
+    """One upload."""
+
+    score: int = 0
+    hours: float = 0  # after the deadline
+    files: int = 0    # equal for identical files
 
 
 @dataclass
 class Lab:
-    work: dict = field(default_factory=dict)  # student: (score, hours late)
+    work: dict = field(default_factory=dict)  # student: the last Work
     graded: dict = field(default_factory=dict)  # student: work, newest first
     extensions: dict = field(default_factory=dict)  # student: (days, file)
-    points: dict = field(default_factory=dict)  # file: {student: points}
+    points: dict = field(default_factory=dict)  # file, student, column: points
     overrides: dict = field(default_factory=dict)  # (student, kind): (x, file)
     canvas_ex: set = field(default_factory=set)
     now: float = math.inf  # hours after the deadline
     late: dict = field(default_factory=dict)  # the section's own late keys
+    team: tuple = None  # in place of the course's
 
 
 @dataclass
@@ -32,10 +51,6 @@ class Facts:
     late: dict  # the keys of [late]
     team: tuple = ()
     dropped: set = field(default_factory=set)
-
-
-def column_of(file):
-    return "Interview" if "interview" in file else "Questions"
 
 
 def policy_of(facts, lab):
@@ -51,15 +66,16 @@ def days_late(policy, hours, extension=0):
 def penalty(facts, lab, student, hours, is_extended=True, spent=None):
     """The percentage lost, and the slip days that lower it. At 100, the work
     is too late to earn points."""
-    if spent is None:
-        before = takewhile(lambda other: other is not lab, facts.labs.values())
-        spent = sum(_grade(facts, other, student)[1] for other in before)
     policy = policy_of(facts, lab)
     extension, _ = lab.extensions.get(student, (0, ""))
     days = days_late(policy, hours, extension if is_extended else 0)
+    if not days or days > policy.closed_after_days:
+        return 100 if days else 0, 0
+    if spent is None:
+        before = takewhile(lambda other: other is not lab, facts.labs.values())
+        spent = sum(_grade(facts, other, student)[1] for other in before)
     free = min(days, max(0, policy.free_days - spent), policy.most_free_days)
-    return 100 if days > policy.closed_after_days else min(
-        policy.most_percent, policy.percent_a_day * (days - free)), free
+    return min(policy.most_percent, policy.percent_a_day * (days - free)), free
 
 
 def grades(facts):
@@ -73,43 +89,100 @@ def grades(facts):
     return found
 
 
-def author_of(facts, lab, student):
-    team = facts.team if student in facts.team else (student,)
-    return next((one for one in team if one in lab.work), None)
+def team_of(facts, lab, student):
+    team = facts.team if lab.team is None else lab.team
+    return team if student in team else (student,)
 
 
-def attempt_of(facts, lab, author):
-    """The work that counts. Work that is too late for a member of the team
-    erases no graded work."""
-    team = set(facts.team if author in facts.team else [author])
+def _earners(facts, lab, student, work):
+    def earns(member, spent):
+        return penalty(facts, lab, member, work.hours, spent=spent)[0] < 100
 
+    # Counting earlier slip days is slow, so the extremes are tried first.
+    return sum(earns(member, math.inf)
+               or earns(member, 0) and earns(member, None)
+               for member in set(team_of(facts, lab, student)) - facts.dropped)
+
+
+def own_attempt(facts, lab, student):
+    """Work that is too late for a member of the team erases no graded work."""
     def earners(work):
-        return sum(penalty(facts, lab, member, work[1])[0] < 100
-                   for member in team & set(facts.students) - facts.dropped)
+        return _earners(facts, lab, student, work)
 
-    last = lab.work.get(author, (0, 0))
-    return max((work for work in lab.graded.get(author, ())
-                if work != last and earners(work) > earners(last)),
-               key=lambda work: (earners(work), work[1]), default=last)
+    last = lab.work[student]
+    return max((work for work in lab.graded.get(student, ())
+                if earners(work) > earners(last)),
+               key=lambda work: (earners(work), work.hours), default=last)
+
+
+def attempt_of(facts, lab, student):
+    """The member whose upload counts, and the work with its first time."""
+    own = {member: own_attempt(facts, lab, member)
+           for member in team_of(facts, lab, student) if member in lab.work}
+    if not own:
+        return None, Work()
+    best = max(own.values(), key=lambda work: (
+        _earners(facts, lab, student, work), work.hours))
+    first = min(work.hours for member in own
+                for work in (own[member], *lab.graded.get(member, ()))
+                if work.files == best.files)
+    return (next(member for member in own if own[member].files == best.files),
+            best._replace(hours=first))
+
+
+def _cells(lab, column):
+    """student: the points, and the table that has them."""
+    return {who: (row[column], file) for file, rows in lab.points.items()
+            for who, row in rows.items() if column in row}
+
+
+def points_of(facts, lab, student, column):
+    """The points, and whose cell they are in. None if there are none yet."""
+    cells, scope = _cells(lab, column), MANUAL[column][1]
+    if student in cells:
+        points, _ = cells[student]
+        return 0 if points == MISSING else points, student
+    author, _ = attempt_of(facts, lab, student)
+    givers = {who: cells[who][0]
+              for who in sorted(team_of(facts, lab, student))
+              if who in cells and cells[who][0] != MISSING
+              and (scope == TEAM or who in lab.work)}
+    if scope == PERSONAL or author is None:
+        return None, None
+    if author in givers:
+        return givers[author], author
+    return next(((points, who) for who, points in givers.items()
+                 if len(set(givers.values())) == 1), (None, None))
+
+
+def columns_of(lab):
+    return {column for file in lab.points for column in TABLES[file]}
+
+
+def comments_of(facts, lab, student):
+    """The comments that a student may read, each as its table and its row."""
+    found = set()
+    for column in columns_of(lab) - {"1: Quiz"}:
+        _, whose = points_of(facts, lab, student, column)
+        if whose:
+            _, file = _cells(lab, column)[whose]
+            if whose == student or file != "mixed.csv":
+                found.add((file, whose))
+    return found
 
 
 def _grade(facts, lab, student):
     """The grade, and the slip days that it uses."""
-    author = author_of(facts, lab, student)
-    score, hours = attempt_of(facts, lab, author)
+    author, (score, hours, _) = attempt_of(facts, lab, student)
     own = {kind: value for (who, kind), (value, _) in lab.overrides.items()
            if who == student}
     if own.get("total") == EXCUSED or student in lab.canvas_ex:
         return EXCUSED, 0
     earned, most, is_pending = score, TESTS, False
-    for column in set(map(column_of, lab.points)):
-        entered = {who: points for file, rows in lab.points.items()
-                   if column_of(file) == column
-                   for who, points in rows.items()}
-        points = entered.get(student, entered.get(author)
-                             if column == "Questions" else None)
+    for column in columns_of(lab):
+        points, _ = points_of(facts, lab, student, column)
         is_pending |= points is None and author is not None
-        earned, most = earned + (points or 0), most + MANUAL[column]
+        earned, most = earned + (points or 0), most + MANUAL[column][0]
     earned += max(0, own.get("lab", score) + own.get("bonus", 0)) - score
     extension, _ = lab.extensions.get(student, (0, ""))
     policy = policy_of(facts, lab)

@@ -15,7 +15,7 @@ from term_generator import Term
 LISTED = re.compile(r"  (\w+)(?: \(\w+\))?: (.+?) -> (.+?); (.+)")
 HEADING = re.compile(r"(?:.*/)?(\w+)-results: \d+ new, \d+ changed since .*")
 # Columns of marks.csv, and the cause that must be named when they change.
-CAUSES = {"graded": "tests", "Questions": "points", "Interview": "points",
+CAUSES = {"graded": "tests", **dict.fromkeys(model.MANUAL, "points"),
           "days late": "lateness", "free days": "lateness"}
 OPTIONS = ("--manual", "--overrides", "--late", "--roster")
 
@@ -88,8 +88,9 @@ class SlipperyTerm(Term):
         for lab, rows in self.marks.items():
             for student, row in rows.items():
                 self.check_accepted(lab, student)
+                other = model.HELD if "held back" in row["why"] else "EX"
                 self.test.assertEqual(table[student][f"{lab}-results"],
-                                      row["percent"] or "EX")
+                                      row["percent"] or other)
 
     # Slips
 
@@ -185,7 +186,7 @@ class SlipperyTerm(Term):
         """Last week's download. It is refused if it has a platform's ids."""
         other = self.other_lab(name)
         download = [words[0]
-                    for words in self.commands if words[2] == other][-1]
+                    for words in self.commands if words[2:3] == (other,)][-1]
         is_known = self.is_from_canvas and \
             pathlib.Path("course.ini").read_text() == self.texts["course.ini"]
         self.checked(download, "--lab", name, "--out", f"{name}-results",
@@ -200,7 +201,7 @@ class SlipperyTerm(Term):
         """A better resubmission is graded, but the table keeps its time."""
         lab, download = self.facts.labs[name], f"again-{len(self.log)}"
         student = self.rng.choice(sorted(lab.work))
-        for who, work in {**lab.work, student: (9, 60)}.items():
+        for who, work in {**lab.work, student: model.Work(9, 60)}.items():
             self.upload(download, name, who, *work)
         self.command(download, "--lab", name, "--out", f"{name}-results")
         after = self.marks[name].get(student, {})

@@ -1,0 +1,48 @@
+"""Digests that tell whether two uploads are the same work.
+
+They cover the code and the written answers, and not how these were packed.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import hashlib
+import pathlib
+import tempfile
+from typing import Dict, Mapping, Sequence
+
+from conclave.submissions import findings
+
+from . import answers, content, written
+from .attempt import FILES, TAG
+from .entries import Entry
+from .unpack import Refused, unpack
+
+MAX_ATTEMPTS = 20  # of one student in one download, the newest
+
+
+def of(top: pathlib.Path, texts: Mapping[str, bytes]) -> str:
+    """`top` has the labs' directories, and `texts` the answers by lab."""
+    code = content.content_hash(top, findings.is_read)
+    return hashlib.sha256(
+        repr((code, sorted(texts.items()))).encode()).hexdigest()
+
+
+def of_earlier_attempts(entry: Entry, stages: Sequence[str],
+                        labs: Sequence[str], kit: pathlib.Path
+                        ) -> Dict[str, str]:
+    """The digests of the earlier attempts in the download, by their times."""
+    earlier = [attempt for at, attempt in enumerate(entry.offered)
+               if attempt.kind == FILES
+               or attempt.kind == TAG and attempt.id and at > 0]
+    found = {}
+    for attempt in earlier[:MAX_ATTEMPTS]:
+        with tempfile.TemporaryDirectory(prefix="cv-class-") as name, \
+                contextlib.suppress(Refused):
+            files = pathlib.Path(name, "files")
+            unpack(dataclasses.replace(entry, attempt=attempt), files)
+            texts, _ = answers.find(files, stages, labs, kit)
+            top, _ = written.gather(files, stages, labs, kit)
+            found[str(attempt.when)] = of(top, texts)
+    return found

@@ -1,0 +1,107 @@
+"""Finds when files were first uploaded, so that uploading them again is free.
+
+Most platforms give each upload an id, and then the history has a record for
+each. In a plain directory, a plain clone or Moodle, only the time changes. A
+later time from the same source is a new upload if a grading command sees it
+first, and a correction if --report does. A time in late.json is always final.
+"""
+
+from __future__ import annotations
+
+import datetime
+from typing import Iterator, NamedTuple, Optional, Sequence, Set
+
+from conclave.common import times
+
+from ..intake.attempt import graded_in, is_plain_clone
+from ..results import store
+from ..results.history import Record
+from ..results.store import Graded
+from ..roster import identity, people
+from . import lateness
+from .lateness import Late
+
+EARLIEST = datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
+
+
+class Seen(NamedTuple):
+    """One upload of some files."""
+
+    digests: Set[str]
+    when: str  # ISO; "" if Canvas says only that it was on time
+    is_stored: bool = False  # The time is from an earlier command's inputs.
+
+
+def moment(when: Optional[str], late: Optional[Late]) -> datetime.datetime:
+    """For ordering uploads. One without a time comes first."""
+    zone = late.zone if late else datetime.timezone.utc
+    return times.earliest(times.from_iso(when), zone) if when else EARLIEST
+
+
+def last_time(upload: Graded, late: Optional[Late]) -> str:
+    time = lateness.last_submitted(upload, late)
+    return time.isoformat() if time else ""
+
+
+def digests(upload: Graded) -> Set[str]:
+    """Uploads have the same files if they share a digest. Kits up to 1.12
+    stored no "content"."""
+    meta = upload.meta
+    return {meta.get("sha256") or "",
+            meta.get("content") or meta.get("work") or ""} - {""}
+
+
+def source_of(upload: Graded, late: Optional[Late]) -> str:
+    """Where the time of the last upload comes from."""
+    if late and upload.student in late.submitted:
+        return store.LATE
+    if upload.meta.get("when_kind") == people.MOODLE:
+        return people.MOODLE
+    return str(upload.meta.get("when_from", ""))
+
+
+def note(upload: Graded, records: Sequence[Record], late: Optional[Late]
+         ) -> None:
+    """Keeps the last record's time if the download may be a new upload."""
+    has_ids = upload.meta.get("id") and not is_plain_clone(upload.meta) \
+        and identity.platform_of(upload) != people.MOODLE
+    if has_ids or not records or not records[-1].times:
+        return
+    record, source = records[-1], source_of(upload, late)
+    when = record.times[-1]
+    if when and record.source in (None, source) and source != store.LATE \
+            and moment(when, late) < moment(last_time(upload, late), late):
+        record.repeats[when] = source
+
+
+def noted(upload: Graded, record: Record, late: Optional[Late]
+          ) -> Iterator[str]:
+    """The times that note() has kept, unless their source was replaced."""
+    return (when for when, source in record.repeats.items()
+            if source == source_of(upload, late))
+
+
+def seen(upload: Graded, records: Sequence[Record], late: Optional[Late]
+         ) -> Iterator[Seen]:
+    """The uploads of one student or group whose files and time are known."""
+    meta, last = upload.meta, last_time(upload, late)
+    is_canvas = identity.platform_of(upload) == people.CANVAS
+    attempt = graded_in(meta)
+    when = attempt.when if attempt and attempt.when is not None else last
+    if when or is_canvas and not meta.get("late"):
+        yield Seen(digests(upload), when)
+    if source_of(upload, late) == store.LATE:
+        return
+    for when, content in meta.get("earlier_contents", {}).items():
+        yield Seen({content}, when)
+    names = meta.get("submission") or ", ".join(meta.get("group_paths", ()))
+    for old in records:
+        whens = list(noted(upload, old, late))
+        if (old.work, old.submission) != (meta.get("sha256"), names):
+            if is_canvas and not old.is_late and "" in old.times:
+                whens.append("")
+            # A table may have had the last time before the last download.
+            whens += [when for when in old.times
+                      if when not in ("", last)][-1:]
+        for when in whens:
+            yield Seen({old.work, old.content}, when, is_stored=True)
