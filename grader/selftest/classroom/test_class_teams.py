@@ -95,7 +95,8 @@ class History(Class):
             meta = store.read_json(path)
             del meta["content"]  # as kit 1.12 stored it
             store.write_json(path, meta)
-        self.assertIn("ann is listed first", self.do("--report rpc-results", 1))
+        self.assertIn("ann is listed first",
+                      self.do("--report rpc-results", 1))
         self.assertEqual(self.finals(), ["4", "4"])
         self.write("t.csv",
                    "id,submitted\nann,2026-10-09\nbob,2026-10-02\n")
