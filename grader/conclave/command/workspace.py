@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Dict, List, Set
+from typing import Dict, List
 
-from ..course import chapters, tasks
 from ..course.spec import Lab
 from ..engine.grading import Order
 from ..reports.explanation import Workspace
@@ -15,7 +14,6 @@ from ..submissions.submission import Submission
 def describe(order: Order) -> Workspace:
     """Raises BadSubmission."""
     unwritten: Dict[str, List[Lab]] = {}
-    skeletons: Dict[str, List[str]] = {}
     submission = Submission(order.folder, order.root, order.all_labs,
                             order.asked, order.kit)
     for lab in () if order.reference or order.official else order.all_labs:
@@ -23,38 +21,8 @@ def describe(order: Order) -> Workspace:
                  if lab.name in one.lab.stages[:-1]]
         if not users or reference.folder(order.root, lab) is not None:
             continue
-        is_started = submission.stage(lab) is not None and \
-            begun.is_begun(order.root, submission, lab)
-        files = begun.untouched(order.root, submission, lab)
-        for name in users:
-            if not is_started:
+        if submission.stage(lab) is None or \
+                not begun.is_begun(order.root, submission, lab):
+            for name in users:
                 unwritten.setdefault(name, []).append(lab)
-            elif files:
-                later = _needed_later(order, lab, name)
-                skeletons.setdefault(name, []).extend(
-                    f"{lab.folder}/{file}" for file in files
-                    if file not in later)
-    return Workspace(order.folder, order.html or order.pages, unwritten,
-                     skeletons)
-
-
-def _needed_later(order: Order, lab: Lab, user: str) -> Set[str]:
-    """The files of `lab` that self-study reaches only after one of the chosen
-    tests of `user`. They cannot be the reason that none of those passes."""
-    course = next(course for course in order.courses
-                  if course.lab.name == user)
-    directory = order.root / "labs" / course.lab.folder
-    if not tasks.has_first_round(directory):
-        return set()
-    ranks = chapters.ranks(tasks.of_lab(directory))
-    checks = [tasks.step_of(directory, test) for test in course.tests]
-    reached = min((ranks[task.label] if task else -1 for task in checks),
-                  default=-1)
-    below = tasks.of_lab(order.root / "labs" / lab.folder)
-    ranks = chapters.ranks(below)
-    early: Set[str] = set()
-    late: Set[str] = set()
-    for task in below:
-        files = late if ranks[task.label] > reached else early
-        files.update(dict(task.code))
-    return late - early
+    return Workspace(order.folder, order.html or order.pages, unwritten)

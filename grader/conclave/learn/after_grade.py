@@ -1,14 +1,18 @@
-"""Names the next task at the end of an ordinary grade without failures."""
+"""What the end of an ordinary grade says about the student's other steps."""
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
-from typing import Sequence
+from typing import Callable, Optional, Sequence, Tuple
 
 from ..course import tasks
 from ..course.course_file import CourseFile
-from ..course.discover import Course, test_id
-from ..course.results import Grade
+from ..course.discover import Course, stages_of, test_id
+from ..course.results import OWN, Grade, LabResult, TestResult
+from ..course.spec import HUNTING
+from ..engine import suspects
+from ..reports.telling import passes_on_reference
 
 
 def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
@@ -57,3 +61,30 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
         # Neither the code nor a check shows whether that step is open.
         return f"find your next step. Run: {progress.command}"
     return f"{step.id} ({step.subject}). Run: {progress.command}"
+
+
+def earlier_lab(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
+                lab: LabResult, failure: TestResult,
+                show_progress: Callable[[str], None]
+                ) -> Optional[Tuple[str, str]]:
+    """A note on the first unfinished or failing step of the labs on which a
+    failed test has run, and the text after "Next:"."""
+    if failure.stack != OWN or not lab.is_begun or failure.kind == HUNTING or \
+            len(stages_of(root / "labs", lab.folder)) < 2:
+        return None
+    from . import earlier_labs, route  # A passing check does not need these.
+    from .progress import Progress
+    progress = Progress(root, submission, plan, lab.name)
+    step = route.step_of(root, lab.folder, tasks.checked_by(
+        root / "labs" / lab.folder, failure.name, failure.part, failure.step))
+    # With the whole solution at hand, the second run has cleared those labs.
+    are_cleared = (root / "solution").is_dir() and \
+        not passes_on_reference(lab, failure)
+    if suspects.is_enabled() and not are_cleared:
+        with contextlib.suppress(KeyboardInterrupt):  # The report still comes.
+            earlier_labs.check_until_first(progress, step, show_progress)
+    for first in earlier_labs.lacking(progress, step):
+        return (earlier_labs.note(progress, first),
+                f"{first.id} ({first.subject}). Run: {progress.command} "
+                f"TASK={first.id}")
+    return None

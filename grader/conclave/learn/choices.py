@@ -10,7 +10,7 @@ from typing import List, NamedTuple, Optional, Tuple
 
 from ..course import self_study
 from ..submissions import hunts
-from . import markdown, resuming, screen
+from . import markdown, resuming, route, screen
 from .progress import Progress
 from .route import Step
 from .screen import BOLD, DIM, REVERSE, Line
@@ -27,8 +27,6 @@ _TEACHES = {
     "sharding": "Moving keys between replica groups, despite crashes.",
     "transactions": "Two-phase commit that a dead coordinator cannot block.",
     "gossip": "Eventual consistency and CRDTs, with your own protocol."}
-# The other electives use only what the store uses of lab 1.
-_USE_THE_REST_OF_RPC = ("register", "failover", "sharding", "transactions")
 
 
 class Choice(NamedTuple):
@@ -50,12 +48,6 @@ def _left(progress: Progress, steps: List[Step]) -> List[Step]:
             and not (is_started and progress.verdict(step).passed)]
 
 
-def _needs(step: Step, below: Step) -> bool:
-    if below.lab == "rpc":
-        return step.lab in _USE_THE_REST_OF_RPC
-    return below.folder in step.stack[:-1]
-
-
 def _unfinished(progress: Progress) -> List[Choice]:
     extras = [step for step in progress.steps
               if step.is_extra and not step.task.optional]
@@ -64,9 +56,8 @@ def _unfinished(progress: Progress) -> List[Choice]:
         steps = [step for step in extras if step.folder == folder]
         left = _left(progress, steps)
         if left:
-            found.append(Choice(steps, left, [
-                other.left[0] for other in found
-                if _needs(steps[0], other.left[0])]))
+            found.append(Choice(steps, left, route.needed_by(
+                progress.root, steps[0], [other.left[0] for other in found])))
     return found
 
 

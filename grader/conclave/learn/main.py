@@ -8,7 +8,7 @@ import itertools
 import pathlib
 import signal
 import sys
-from typing import List, Optional, Sequence
+from typing import List, Sequence
 
 from basics import lab_names, strays
 
@@ -22,9 +22,9 @@ from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable, short_path
 from ..submissions import hunts
 from ..submissions.older import BadKit
-from . import (changes_page, choices, hint_page, model, model_page, notices,
-               puzzles, resuming, route, screen, task_page, terminal)
-from .check import Check, Outcome
+from . import (changes_page, check, choices, hint_page, model, model_page,
+               notices, puzzles, resuming, route, screen, task_page, terminal)
+from .check import Outcome
 from .interactive import Interactive
 from .progress import Progress
 from .route import Step
@@ -209,16 +209,7 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
 
 def grade(progress: Progress, args: Sequence[str]) -> Outcome:
     """Runs a check to its end."""
-    check = Check(progress.root)
-    outcome: Optional[Outcome] = None
-    try:
-        check.start(progress.submission, args, terminal.DEFAULT_SIZE[0])
-        while not check.has_ended:
-            outcome = check.read() or outcome
-    finally:
-        check.stop()
-    assert outcome is not None
-    return outcome
+    return check.run(progress.root, progress.submission, args)
 
 
 def _check_all(session: Session) -> Sequence[str]:

@@ -10,7 +10,9 @@ import re
 from typing import List, NamedTuple, Optional
 
 from ..reports.explanation import short_path
+from ..submissions import reference
 from ..submissions.build import build_word
+from . import earlier_labs
 from .progress import Progress
 from .route import Step
 from .session import Session
@@ -43,6 +45,11 @@ def _parsed(progress: Progress, step: Step, text: str) -> Optional[Milestone]:
             if not word.startswith("SUBMISSION=")]
     args += [f"SUBMISSION={short_path(progress.submission)}",
              f"DATA={build_word()}/demo-{step.lab}-{step.task.label}"]
+    supplied = dict.fromkeys(
+        other.lab for other in earlier_labs.lacking(progress, step)
+        if reference.is_supplied(progress.root, other.folder))
+    if supplied:
+        args.append(f"REFERENCE={','.join(supplied)}")
     return Milestone(text.split("**")[1], args, [
         " ".join(item.split()) for item in text.split("\n- ")[1:]])
 

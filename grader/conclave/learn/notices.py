@@ -10,8 +10,9 @@ from basics import strays
 from ..course import maximum, tasks
 from ..reports.explanation import short_path
 from ..reports.summary import plural
+from ..submissions import reference
 from ..submissions.build import build_word
-from . import choices, milestones, route
+from . import choices, earlier_labs, milestones, route
 from .progress import Progress
 from .route import Step
 from .screen import BOLD, GREEN, PLAIN, RED, YELLOW, Line, called, names
@@ -87,6 +88,35 @@ def _skipped(session: Session) -> List[Line]:
     return [Line(f"You skipped {names(skipped)}, whose code this check may "
                  f"need ({session.progress.command} TASK={skipped[0].id}).",
                  YELLOW)]
+
+
+def _earlier_lab(session: Session) -> List[Line]:
+    """A lab that is not started is named even before the check fails."""
+    progress = session.progress
+    lacking = [step for step in earlier_labs.lacking(progress, session.step)
+               if step.id not in progress.skipped]
+    if session.is_done or not lacking:
+        return []
+    if progress.code(lacking[0].folder).is_started and \
+            not any(outcome.test for outcome in session.failures()):
+        return []
+    return [Line(earlier_labs.note(progress, lacking[0]), YELLOW),
+            Line(f"To work on that first, run: {progress.command} "
+                 f"TASK={lacking[0].id}", YELLOW)]
+
+
+def _supplied(session: Session) -> List[Line]:
+    """Shows the way past an unfinished lab whose solution is at hand."""
+    progress, step = session.progress, session.step
+    if session.is_done or \
+            not reference.is_supplied(progress.root, step.folder):
+        return []
+    later = [other.lab for other in progress.steps if other.is_assigned
+             and step.folder in other.stack[:-1]
+             and not progress.verdict(other).passed]
+    return [Line(f"You have the solution of {step.folder}, so the next lab "
+                 f"need not wait for this one: {progress.command} "
+                 f"LAB={later[0]}")] if later else []
 
 
 def _model_fails(session: Session) -> List[Line]:
@@ -232,4 +262,5 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
 
 # What the screen says below the verdict, with or without a terminal.
 NOTICES: List[Callable[[Session], List[Line]]] = [
-    _skipped, _model_fails, _warnings, _own_tests, _round_end, _finished]
+    _skipped, _earlier_lab, _supplied, _model_fails, _warnings, _own_tests,
+    _round_end, _finished]

@@ -29,6 +29,8 @@ from .code import LabCode
 
 FIRST_ROUND, SECOND_ROUND, NO_ROUND = 1, 2, 3  # in the order of the route
 _STORE = "kv"  # the lab that ends the first round
+# The other electives use only what the store uses of lab 1.
+_USE_THE_REST_OF_RPC = ("register", "failover", "sharding", "transactions")
 
 
 @dataclass(frozen=True, eq=False)
@@ -68,7 +70,8 @@ class Step:
 def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
           wanted: str = "") -> List[Step]:
     """Leaves out the tasks that the course does not grade, and the labs whose
-    solution was supplied, except for the lab named `wanted`."""
+    solution was supplied. Such a lab stays if it is the lab named `wanted`, or
+    if it is assigned and the student has started it."""
     labs = root / "labs"
     folders = {name_of(path.parent.name): path.parent.name
                for path in strays.glob(labs, "[0-9]*-*/lab.mk")}
@@ -89,7 +92,10 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     for folder in assigned:
         is_supplied = reference.is_supplied(root, folder) or \
             folder in map(folders.get, plan.supply)
-        if is_supplied and folder != folders.get(wanted):
+        may_give_points = name_of(folder) in plan.labs or not plan.labs
+        if is_supplied and folder != folders.get(wanted) and not (
+                may_give_points
+                and LabCode(root, submission / folder).is_started):
             continue
         seen: Set[Function] = set()
         for task in tasks.of_lab(labs / folder):
@@ -162,6 +168,34 @@ def _in_rounds(labs: pathlib.Path, route: Sequence[Step]) -> List[Step]:
             second[taken[-1]] = replace(second[taken[-1]],
                                         milestone=stop.milestone)
     return [*first, *second.values()]
+
+
+def step_of(root: pathlib.Path, folder: str, task: Optional[tasks.Task]
+            ) -> Step:
+    """A task without its place on a route. None stands for the lab's start."""
+    folders = {name_of(path.name): path.name
+               for path in root.glob("labs/[0-9]*-*")}
+    stack = discover.stages_of(root / "labs", folder)
+    return Step(task or tasks.Task("", 0), folder,
+                tuple(folders[name] for name in stack), ())
+
+
+def needed_by(root: pathlib.Path, step: Step, route: Sequence[Step]
+              ) -> List[Step]:
+    """The assigned steps of earlier labs on whose code a step's check runs."""
+    stops = chapters.stops()
+    ranks = _ranks(root / "labs", [step, *route])
+    is_in_store = tasks.has_first_round(root / "labs" / step.folder)
+
+    def is_needed(other: Step) -> bool:
+        rank = ranks.get(other.id, -1)
+        if 0 <= rank < len(stops) and stops[rank].chapter.is_optional:
+            return step.lab in _USE_THE_REST_OF_RPC
+        return not is_in_store or rank <= ranks.get(step.id, -1)
+
+    return [other for other in route if other.folder in step.stack[:-1]
+            and other.is_assigned and not other.task.optional
+            and is_needed(other)]
 
 
 def optional(root: pathlib.Path, of_lab: Step, label: str) -> Optional[Step]:

@@ -243,14 +243,6 @@ def _missing_code(session: Session) -> List[Line]:
         if (progress.root / kit.ORIGINALS).is_file():
             lines.append(Line(
                 f"To start over: tar xf {kit.ORIGINALS} -C {labs} {name}"))
-    for folder in session.step.stack[:-1]:
-        if folder in own and not progress.code(folder).is_started and \
-                not (progress.root / "solution").is_dir():
-            lines += [Line(), Line(
-                f"This lab runs on your code for {folder}, which is not "
-                "written yet. Write it first, or get its solution "
-                "(docs/student.md).", YELLOW)]
-            break
     return [] if session.is_done else lines
 
 

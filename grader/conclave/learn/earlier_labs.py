@@ -1,0 +1,76 @@
+"""Finds the steps of earlier labs that a check runs on, and that are visibly
+unfinished or fail. This needs no solution."""
+
+from __future__ import annotations
+
+from typing import Callable, List, Sequence, Set
+
+from . import check, route
+from .progress import Progress
+from .route import Step
+
+
+def lacking(progress: Progress, step: Step) -> List[Step]:
+    """As far as the code and the known verdicts show, in the route's order."""
+    return [other for other in _needed(progress, step)
+            if _problem(progress, other)]
+
+
+def note(progress: Progress, first: Step) -> str:
+    """`first` is the first of lacking()."""
+    return (f"This lab runs on your {first.folder}, where step {first.id} "
+            f"{_problem(progress, first)}.")
+
+
+def check_until_first(progress: Progress, step: Step,
+                      show_progress: Callable[[str], None]) -> None:
+    """Runs checks of earlier labs until the first of lacking() is known."""
+    steps = _needed(progress, step)
+    tried: Set[str] = set(progress.skipped)
+    while batch := _next_batch(progress, steps, tried):
+        show_progress(f"checking your {batch[0].folder}; Ctrl-C skips this")
+        args = [*(step.id for step in batch), "--world", "sim",
+                "--no-memory-checks"]
+        if progress.plan.kit:
+            args += ["--kit", progress.plan.kit]
+        progress.record(
+            check.run(progress.root, progress.submission, args).passed)
+        tried.update(step.id for step in batch)
+
+
+def _needed(progress: Progress, step: Step) -> List[Step]:
+    """The grader replaces a lab that is not started, if it has a solution."""
+    has_solution = (progress.root / "solution").is_dir()
+    return [other for other in route.needed_by(progress.root, step,
+                                               progress.steps)
+            if progress.code(other.folder).is_started or not has_solution]
+
+
+def _problem(progress: Progress, step: Step) -> str:
+    """What is wrong with a step, or "". A student may skip a step whose check
+    only gives advice, so a skipped step counts only if it has no code."""
+    passed = progress.verdict(step).passed
+    if not progress.code(step.folder).is_started or \
+            progress.is_unwritten(step) and not passed:
+        return "is not written yet"
+    if progress.is_checked(step) and not passed and \
+            step.id not in progress.skipped:
+        return "fails its check"
+    return ""
+
+
+def _next_batch(progress: Progress, steps: Sequence[Step], tried: Set[str]
+                ) -> List[Step]:
+    """Unchecked steps of one lab, up to the first that will probably fail."""
+    batch: List[Step] = []
+    for step in steps:
+        is_known = progress.is_checked(step) or step.id in tried or \
+            not progress.code(step.folder).is_started
+        if batch and step.lab != batch[0].lab:
+            break
+        if not is_known:
+            batch.append(step)
+        if _problem(progress, step) or \
+                not is_known and progress.verdict(step).passed is False:
+            break
+    return batch
