@@ -1,13 +1,15 @@
-"""Lists the tests, parts and points that differ between two kits."""
+"""Lists the tests, parts, points and test code that differ in two kits."""
 
 from __future__ import annotations
 
+import ast
+import functools
 import pathlib
 from collections import Counter
 from typing import Dict, List, NamedTuple, Optional, Sequence
 
-from conclave.course import (discover, kit, releases, safety, scoring,
-                             step_points)
+from conclave.course import (discover, frozen_archives, kit, releases, safety,
+                             scoring, step_points)
 from conclave.course.discover import Course
 from conclave.course.spec import SAFETY_SINCE, STEP_POINTS_SINCE, kit_order
 
@@ -46,12 +48,76 @@ def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
             changes.append(f"  {name:<40} {change}")
         if changes:
             lines += _totals(course, before, after) + changes
-    lines = lines or [f"Kits {old} and {new} have the same tests and points."]
+    if _number(old) == _number(new):
+        return [f"Kits {old} and {new} have the same tests and points."]
+    lines = lines or [f"In kits {old} and {new}, the tests' names and points "
+                      "do not differ."]
+    lines += _contents(root, courses, _number(old), _number(new))
     if safety.is_in_kit(old) != safety.is_in_kit(new):
         lines += safety_lines(courses)
     if step_points.is_in_kit(old) != step_points.is_in_kit(new):
         lines.append(_STEP_POINTS)
     return lines
+
+
+def _number(version: str) -> str:
+    return version.partition("+")[0]
+
+
+def _contents(root: pathlib.Path, courses: Sequence[Course], old: str,
+              new: str) -> List[str]:
+    """Names the labs whose public or hidden tests have other code."""
+    changed, unknown = [], []
+    for lab in (course.lab for course in courses):
+        before, after = (_code(root, lab.folder, number)
+                         for number in (old, new))
+        if before is None or after is None:
+            unknown.append(lab.name)
+        elif before != after:
+            changed.append(lab.name)
+    lines = []
+    if changed:
+        lines.append("The code of these labs' tests has changed, so they may "
+                     f"be stricter: {', '.join(changed)}.")
+    if unknown:
+        lines.append("The code of these labs' tests was not recorded for both "
+                     f"kits, and may have changed: {', '.join(unknown)}.")
+    return [*lines, "The simulator and the helpers that labs share were not "
+            "compared. They can also change a grade."]
+
+
+def _code(root: pathlib.Path, folder: str, number: str
+          ) -> Optional[Dict[str, str]]:
+    """A kit's test files of one lab, without comments and docstrings. None if
+    the kit came before the lab's first archive."""
+    hidden = root / "solution" / "hidden"
+    found = {}
+    for kind, today, archives in (
+            ("public", root / "labs" / folder / "tests", root / "handout"),
+            ("hidden", hidden / folder, hidden)):
+        if number == kit.number(root):
+            files = {path.name: path.read_bytes()
+                     for path in today.glob("*.py")}
+        else:
+            archive = frozen_archives.find(archives / "older", folder, number)
+            if archive and kit_order(archive.parent.name) > kit_order(number):
+                return None
+            files = frozen_archives.read(archive) if archive else {}
+        for name, source in files.items():
+            if name.endswith(".py"):
+                found[f"{kind}/{name}"] = _without_docstrings(source)
+    return found or None
+
+
+@functools.lru_cache(maxsize=None)
+def _without_docstrings(source: bytes) -> str:
+    tree = ast.parse(source)
+    for node in ast.walk(tree):
+        if isinstance(node, (ast.Module, ast.ClassDef, ast.FunctionDef,
+                             ast.AsyncFunctionDef)) \
+                and ast.get_docstring(node):
+            del node.body[0]
+    return ast.dump(tree)
 
 
 def safety_lines(courses: Sequence[Course]) -> List[str]:
@@ -98,7 +164,7 @@ def _totals(course: Course, before: Dict[str, _Entry], after: Dict[str, _Entry]
 
 def _tests(root: pathlib.Path, courses: Sequence[Course], version: str
            ) -> Dict[str, _Entry]:
-    number = version.partition("+")[0]
+    number = _number(version)
     tests = {}
     if number == kit.number(root):
         for course in courses:

@@ -33,9 +33,14 @@ class Steps:
                  re.findall(r"def (\w+)", path.read_text("utf-8", "replace"))}
         known.update(*before.values())
         # A kit without steps has no progress that could be lost.
-        self._added = {label: added for label, tests in self._now.items()
-                       if (added := [one for one in tests if one not in known])
-                       and before}
+        self._added: Checks = {}
+        self._moved: Checks = {}  # the added tests that the lab already had
+        for label, tests in self._now.items() if before else ():
+            added = [test for test in tests
+                     if test not in before.get(label, known)]
+            if added:
+                self._added[label] = added
+                self._moved[label] = [test for test in added if test in known]
         fresh = [one for one in self._now if one not in before and before]
         gone = before.keys() - self._now.keys()
         self._split = [one for one in fresh if re.sub(r"\D", "", one) in gone]
@@ -43,14 +48,20 @@ class Steps:
 
     def news(self, graded: Set[str]) -> List[str]:
         """`graded` has the tests with points, such as "rpc/echo"."""
-        checks = [f"{', '.join(names)} (step {label})"
-                  for label, tests in self._added.items()
-                  if (names := [one for one in tests
-                                if self._id(one) not in graded])]
+        checks, stricter = [], []
+        for label, tests in self._added.items():
+            names = [test for test in tests if self._id(test) not in graded
+                     and test not in self._moved[label]]
+            if names:
+                checks.append(f"{', '.join(names)} (step {label})")
+            others = [test for test in tests if test not in names]
+            if others and label not in (*self._split, *self._new):
+                stricter.append(f"{', '.join(others)} (step {label})")
         return [f"{what}: {text}" for what, text in (
             ("Steps were split into", ", ".join(self._split)),
             ("New steps", ", ".join(map(self._id, self._new))),
-            ("New checks, without points", "; ".join(checks))) if text]
+            ("New checks, without points", "; ".join(checks)),
+            ("Steps' checks now also run", "; ".join(stricter))) if text]
 
     def to_run(self) -> List[str]:
         """The tests whose results setbacks() needs."""
