@@ -68,7 +68,7 @@ def write(out: pathlib.Path, inputs: Inputs,
     found = closing.write_steps(
         out, inputs.plan.name, [(one, _status(one)) for one in rows],
         [one for one in rows if _status(one) == page.GRADED],
-        enrollment.comma(inputs.rosters))
+        enrollment.comma(inputs.rosters), inputs.plan)
     lines = [""]
     for place in stuck.places(found).values():
         causes = Counter({f"failing {name}": one.students

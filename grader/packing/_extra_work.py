@@ -6,12 +6,12 @@ of those tests now check optional steps, and others belong to no step.
 
 from __future__ import annotations
 
-import pathlib
 import re
 from typing import Dict, List
 
-from conclave.course import deadline_steps, syllabus, tasks
+from conclave.course import syllabus, tasks
 from conclave.course.discover import Course
+from conclave.course.itinerary import Itinerary
 
 from .assignments import literal
 
@@ -19,12 +19,11 @@ _SECTION = re.compile(r"^(?=## )", re.M)
 _NO_POINTS = re.compile(r"They\s+give\s+no\s+points\.")
 
 
-def announce(text: str, directory: pathlib.Path, original: Course,
-             graded: Course) -> str:
-    """Edits the assignment of the lab in `directory`. `original` has today's
-    tests, and `graded` has the course's."""
+def announce(text: str, itinerary: Itinerary, original: Course) -> str:
+    """Edits a lab's assignment. `original` has today's tests."""
+    graded = itinerary.graded[original.lab.name]
     points = {step.partition("/")[2]: number for step, number
-              in deadline_steps.optional_points(directory, graded).items()}
+              in itinerary.optional_points(graded.lab.name).items()}
     sections = [_with_points(section, points)
                 for section in _SECTION.split(text)]
     items = [f"the optional step {graded.lab.name}/{label} ({_count(number)})"

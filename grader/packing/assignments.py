@@ -110,9 +110,11 @@ def with_official_points(text: str, original: Course, graded: Course) -> str:
                 for label, subject in _PART_ROW.findall(found[2])}
         rows[HIDDEN_PART] = "Hidden", "tests that only official grading runs"
         lines = []
-        for part, number in points.items():
-            label, subject = rows.get(
-                part, (part, literal(graded.lab.parts.get(part, ""))))
+        for part, number in graded.points().items():
+            title = graded.lab.parts.get(part, "")
+            label, subject = rows.get(part, (part, literal(title)))
+            if title != original.lab.parts.get(part, title):  # It ends early.
+                subject = literal(title)
             lines.append(f"| {label} | {number} | {subject} |\n")
         return found[1] + "".join(lines)
 

@@ -11,11 +11,9 @@ from typing import Dict, Mapping, NamedTuple, Sequence, Tuple
 
 from conclave.common.failure import GraderError
 from conclave.course import chapters, course_file, deadline_steps, syllabus
-from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
+from conclave.course.itinerary import Itinerary
 from conclave.course.tasks import Task, has_first_round
-
-from .. import deadline_solution
 
 
 class Deadline(NamedTuple):
@@ -33,7 +31,8 @@ def of_course(root: pathlib.Path, path: pathlib.Path, courses: Sequence[Course]
     if plan.kit:
         raise GraderError(f"{path}: mutants are graded with the current "
                           "tests; use a copy without the key `kit`")
-    sections = _sections(plan, courses)
+    itinerary = Itinerary(root, plan, courses, hidden=True)
+    sections = itinerary.courses
     found = {}
     previous: Dict[str, str] = {}
     for title, section in plan.sections.items():
@@ -41,7 +40,7 @@ def of_course(root: pathlib.Path, path: pathlib.Path, courses: Sequence[Course]
         required = deadline_steps.required(root / "labs" / lab.folder)
         if not (required and lab.stages):
             continue
-        steps = deadline_solution.last_steps(root, plan, section, sections)
+        steps = itinerary.last_steps(section)
         through = steps.get(lab.folder, required[-1]).label
         tests = tuple(test for test in lab.with_checks(sections[title].tests)
                       if test.points or test.safety or test.advisory)
@@ -50,15 +49,6 @@ def of_course(root: pathlib.Path, path: pathlib.Path, courses: Sequence[Course]
             Course(lab, tests), through, previous.get(lab.name, ""), steps,
             hashlib.sha256(key.encode()).hexdigest()[:8])
         previous[lab.name] = through
-    return found
-
-
-def _sections(plan: CourseFile, courses: Sequence[Course]
-              ) -> Dict[str, Course]:
-    found = {}
-    for title, section in plan.sections.items():
-        own = [course for course in courses if course.lab.name == section.name]
-        found[title], = syllabus.apply(plan.selecting(section), own, True)
     return found
 
 

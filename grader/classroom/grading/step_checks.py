@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
-from typing import List, Optional
+from typing import Optional
 
 from conclave.course import course_file, tasks
 from conclave.course.spec import SIM
@@ -52,14 +52,11 @@ def position(top: pathlib.Path, result: Result, options: Options
         return None
     plan, _ = course_file.find(ROOT).select(options.deadlines)
     plan = dataclasses.replace(plan, kit=options.kit)
-    route: List[tuple[str, str]] = []
     untouched = []
     for lab in result["labs"]:
         progress = Progress(ROOT, top, plan, lab["name"])
         own = [step for step in progress.steps
                if step.lab == lab["name"] and step.is_assigned]
-        route += [
-            (step.id, step.subject) for step in own] or steps.whole_route(lab)
         # Only unedited stubs, here and in all later steps, prove that a step
         # was not tried. A design of the student's own proves nothing.
         for step in reversed(own):
@@ -68,7 +65,8 @@ def position(top: pathlib.Path, result: Result, options: Options
                 break
             if code.has_only_stubs(step.new_code):
                 untouched.append(step.id)
-    found = steps.locate(result, route, progress.skipped)
+    found = steps.locate(result, steps.route_of(progress.itinerary, result),
+                         progress.skipped)
     if found.step in untouched:
         return found._replace(state=steps.UNTOUCHED)
     return found

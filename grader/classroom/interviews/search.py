@@ -22,10 +22,11 @@ import signal
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Optional, Sequence
 
-from conclave.course import deadline_steps
 from conclave.course.discover import Course
+from conclave.course.itinerary import Itinerary
 from conclave.course.results import TestResult
 from conclave.course.spec import EXPLORATION, SIM
+from conclave.course.tasks import Task
 from conclave.engine import workers
 from conclave.engine.grading import Grading
 from conclave.engine.order import Order
@@ -91,8 +92,8 @@ class Saved:
         store.write_json(path, dataclasses.asdict(self))
 
 
-def search(orders: Sequence[Order], seed: str, path: pathlib.Path,
-           scratch: pathlib.Path) -> None:
+def search(orders: Sequence[Order], itinerary: Itinerary, seed: str,
+           path: pathlib.Path, scratch: pathlib.Path) -> None:
     """Continues the search that is saved at `path`. Each order names one lab
     and a copy of the submission, which is modified."""
     reaper.adopt_orphans()  # so that the sandbox's CPU time counts as ours
@@ -108,7 +109,8 @@ def search(orders: Sequence[Order], seed: str, path: pathlib.Path,
         name = min(wanting, key=lambda name: (
             len(saved.labs[name].questions), saved.labs[name].tried))
         if name not in labs:
-            labs[name] = _Lab(by_name[name], seed, scratch / name)
+            labs[name] = _Lab(by_name[name], itinerary.unassigned(name), seed,
+                              scratch / name)
         labs[name].advance(saved.labs[name])
         saved.cpu_s = before_s + reaper.effort_of(os.getpid())[0]
         saved.save(path)
@@ -132,9 +134,11 @@ def starter_code(folder: str) -> str:
 
 
 class _Lab:
-    """One lab of one submission, built in the sandbox."""
+    """One lab of one submission, built in the sandbox. No question is about
+    the steps in `later`."""
 
-    def __init__(self, order: Order, seed: str, run: pathlib.Path):
+    def __init__(self, order: Order, later: Sequence[Task], seed: str,
+                 run: pathlib.Path):
         run.mkdir()
         self.lab, self.stack = order.courses[0].lab, str(order.stack)
         self.grading = Grading(order, Report(io.StringIO()), run)
@@ -151,8 +155,6 @@ class _Lab:
         self.files = self.code.files
         self.author = Author(written)
         self.trials = {one.name: one for one in self.grading.trials}
-        directory = order.root / "labs" / self.lab.folder
-        later = deadline_steps.after_end(directory, self.lab)
         later_ids = {step.id for step in later}
         self.later_code = {code for step in later for code in step.new_code}
         self.witnesses = [one for one in witnesses()

@@ -10,6 +10,11 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Dict, List, Mapping, Sequence, Tuple
 
+from conclave.common.failure import GraderError
+from conclave.course.course_file import BadCourse, CourseFile
+from conclave.course.itinerary import Itinerary
+from conclave.course.older_tests import BadKit
+
 from ..results import steps
 from ..results.steps import Position
 from ..results.store import Graded
@@ -54,8 +59,14 @@ class Part:
     begun: int = 0          # who have some of it
 
 
-def positions(tested: Sequence[Graded]) -> Dict[str, Position]:
-    return {one.student: steps.position_of(one) for one in tested}
+def positions(tested: Sequence[Graded], plan: CourseFile) -> Dict[str, Position]:
+    itinerary = Itinerary(steps.ROOT, plan)
+    try:
+        return {one.student: steps.position_of(one, itinerary) for one in tested}
+    except (BadCourse, BadKit, GraderError):  # Grading reports these errors.
+        if plan == CourseFile():
+            raise
+        return positions(tested, CourseFile())
 
 
 def places(found: Mapping[str, Position]) -> Dict[str, Place]:

@@ -14,6 +14,7 @@ from typing import (Any, Collection, Dict, List, NamedTuple, Optional,
 from adapters.shown import NOT_BUILT, NOT_RUN, OURS, PASSED
 from basics.lab_names import name_of
 from conclave.course import tasks
+from conclave.course.itinerary import Itinerary
 
 from . import store, summary
 from .store import Graded
@@ -22,7 +23,8 @@ NAME = "step.json"
 CHECKS = "checks.json"  # by lab: the failed checks that the grade lacks
 FINISHED, FAILING = "finished", "failing"
 UNTOUCHED, BROKEN = "not started", "does not build"
-_LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+_LABS = ROOT / "labs"
 Route = Sequence[Tuple[str, str]]  # each step's id and title, in order
 Result = Dict[str, Any]
 
@@ -39,11 +41,14 @@ def directory_of(lab: str) -> pathlib.Path:
                  if name_of(path.name) == lab), _LABS / lab)
 
 
-def whole_route(lab: Result) -> Route:
-    """A lab without tasks is one step."""
-    return [(task.id, task.title.partition(": ")[2])
-            for task in tasks.of_lab(directory_of(lab["name"]))
-            if not task.optional] or [(lab["name"], lab["title"])]
+def route_of(itinerary: Itinerary, result: Result) -> Route:
+    """The steps that were due. A lab without tasks is one step."""
+    route: List[Tuple[str, str]] = []
+    for lab in result["labs"]:
+        route += [(task.id, task.subject)
+                  for task in itinerary.assigned(lab["name"])] or \
+            [(lab["name"], lab["title"])]
+    return route
 
 
 def _failures(lab: Result) -> Dict[str, List[summary.Test]]:
@@ -86,7 +91,7 @@ def locate(result: Result, route: Route,
     return Position(route, FINISHED)
 
 
-def position_of(one: Graded) -> Position:
+def position_of(one: Graded, itinerary: Itinerary) -> Position:
     stored = store.read_json((one.source or one.folder) / NAME)
     if stored:
         failure = stored["failure"]
@@ -100,5 +105,4 @@ def position_of(one: Graded) -> Position:
             stored["failure"] = summary.as_shown(one.full(), failure["name"])
         return Position(**stored)
     result = one.full()
-    return locate(
-        result, [step for lab in result["labs"] for step in whole_route(lab)])
+    return locate(result, route_of(itinerary, result))

@@ -1,23 +1,22 @@
-"""The steps that a deadline assigns, with their questions and their hours.
+"""Facts about one lab's steps: which of them `through` names, which tests need
+later steps, and what the assignment says about questions and hours.
 
-The course key `through` ends a deadline at a step. syllabus.py then grades the
-tests and checks of the steps up to that one. It turns the later public tests
-into checks without points, so that students can still do the remaining steps.
+syllabus.py chooses a deadline's tests with these, and itinerary.py its steps.
 """
 
 from __future__ import annotations
 
 import pathlib
 import re
-from typing import Dict, List, NamedTuple, Optional, Sequence, Set
+from typing import List, NamedTuple, Optional, Sequence, Set
 
 from basics import lab_names
 
 from ..common.failure import GraderError
 from . import tasks
 from .course_file import Assignment
-from .discover import COURSE_PART, HIDDEN_PART, Course, defined_at
-from .spec import SIM, Lab, Test
+from .discover import COURSE_PART, HIDDEN_PART, defined_at
+from .spec import Test
 from .tasks import Task
 
 _READING_HOURS = 2  # what the assignments allow for a lab's reading
@@ -100,42 +99,6 @@ def tests_after(directory: pathlib.Path, last: Optional[Task],
     return later
 
 
-def after_end(directory: pathlib.Path, lab: Lab) -> List[Task]:
-    """The required steps after the last one that the course assigns."""
-    steps = required(directory)
-    labels = [task.label for task in steps]
-    return steps[labels.index(lab.last_step) + 1:] if lab.last_step else []
-
-
-def checked(directory: pathlib.Path, course: Course) -> List[Task]:
-    """The required steps that have a check in a course, also those after the
-    lab's last assigned step."""
-    labels = set()
-    for test in course.lab.with_checks(course.tests):
-        task = tasks.step_of(directory, test)
-        if task and test.in_steps and not test.hidden and SIM in test.worlds:
-            labels.add(task.label)
-    return [task for task in required(directory) if task.label in labels]
-
-
-def assigned(directory: pathlib.Path, course: Course) -> List[Task]:
-    """The steps that a course requires. `course` is from syllabus.apply()."""
-    later = {task.label for task in after_end(directory, course.lab)}
-    return [task for task in checked(directory, course)
-            if task.label not in later]
-
-
-def optional_points(directory: pathlib.Path, course: Course) -> Dict[str, int]:
-    """By id, the optional steps that give points. An earlier kit's tests may
-    check steps that are optional today."""
-    found = {}
-    for task in tasks.of_lab(directory):
-        if task.optional:
-            found[task.id] = sum(test.points for test in tasks.tests_of(
-                directory, task, course.tests))
-    return {step: points for step, points in found.items() if points}
-
-
 def all_questions(directory: pathlib.Path) -> List[int]:
     """The numbers of an assignment's written questions."""
     readme = tasks.newest(directory / "README.md")
@@ -145,17 +108,12 @@ def all_questions(directory: pathlib.Path) -> List[int]:
     return [int(number) for number in numbers]
 
 
-def questions(directory: pathlib.Path, course: Course) -> List[int]:
-    """The written questions that need no step after the last assigned one. A
-    question that no step lists needs the whole lab."""
-    later = after_end(directory, course.lab)
-    if not later:
-        return all_questions(directory)
-    numbers: List[int] = []
-    for task in required(directory):
-        if task not in later:
-            numbers += task.questions
-    return sorted(numbers)
+def general_questions(directory: pathlib.Path) -> List[int]:
+    """The written questions that no step lists. They need the whole lab."""
+    listed = {number for task in required(directory)
+              for number in task.questions}
+    return [number for number in all_questions(directory)
+            if number not in listed]
 
 
 class Hours(NamedTuple):
@@ -170,20 +128,11 @@ class Hours(NamedTuple):
         return "1 hour" if self.most == 1 else f"{self.most} hours"
 
 
-def assigned_hours(directory: pathlib.Path, course: Course) -> str:
-    """A lab's estimate, such as "8-12", for the steps that are assigned."""
-    found = course.lab.last_step and hours(
-        directory, course, len(assigned(directory, course)))
-    if not found:
-        return course.lab.hours
-    return "-".join(map(str, sorted(set(found))))
-
-
-def hours(directory: pathlib.Path, course: Course, count: int,
-          has_reading: bool = True) -> Optional[Hours]:
+def hours(directory: pathlib.Path, estimate: str, count: int,
+          has_reading: bool) -> Optional[Hours]:
     """The share of the lab's estimate for `count` of its steps, or None if the
     lab has no steps or no estimate in numbers. Every step weighs the same."""
-    found = re.fullmatch(r"(\d{1,4})(?:\D+(\d{1,4}))?", course.lab.hours)
+    found = re.fullmatch(r"(\d{1,4})(?:\D+(\d{1,4}))?", estimate)
     total = len(required(directory))
     if not (found and total):
         return None

@@ -60,8 +60,10 @@ def times(root: pathlib.Path, plan: CourseFile) -> Dict[str, int]:
         name = lab_names.name_of(folder)
         titles = [name]
         if name in plan.labs:
-            titles = [section.title for section in plan.labs[name].in_effect]
-            for section in plan.labs[name].in_effect:
+            lab = plan.labs[name]
+            sections = [*plan.earlier_deadlines(lab), lab]
+            titles = [section.title for section in sections]
+            for section in sections:
                 due = plan.deadline(section)
                 if due:
                     dates[section.title] = due.timestamp(), 0

@@ -25,11 +25,12 @@ def is_in_kit(version: Optional[str]) -> bool:
 def with_counted_checks(directory: pathlib.Path, course: Course) -> Course:
     """The lab in `directory`, with the checks that can count as tests."""
     tests, checks = [], []
+    listed = {test.name for test in course.tests}
     for test in (*course.tests, *course.lab.checks):
         task = tasks.step_of(directory, test)
         if not (test.graded or test.advisory or task is None or task.optional):
-            tests.append(replace(test, graded=True, points=1))
-        elif course.find(test.name):
+            tests.append(test._with(graded=True, points=1))
+        elif test.name in listed:
             tests.append(test)
         else:
             checks.append(test)
@@ -38,10 +39,10 @@ def with_counted_checks(directory: pathlib.Path, course: Course) -> Course:
 
 def as_check(test: Test) -> Test:
     """A test that runs only in its step's check."""
-    return replace(test, graded=False, points=0, safety=False, own_labs=False,
-                   worlds=(SIM,), paid_earlier=False)
+    return test._with(graded=False, points=0, safety=False, own_labs=False,
+                      worlds=(SIM,), paid_earlier=False)
 
 
 def for_safety_only(test: Test) -> Test:
     """A safety test whose points an earlier deadline has given."""
-    return replace(test, points=0, paid_earlier=True, worlds=(SIM,))
+    return test._with(points=0, paid_earlier=True, worlds=(SIM,))

@@ -5,8 +5,11 @@ from __future__ import annotations
 
 from typing import Callable, Iterable, List, NamedTuple, Optional, Sequence
 
+from ..course.spec import CRASH_FAULT
+from ..language.disk_settings import is_fault
 from ..language.story import Step
 from ..observed.disk_events import Crash, DiskHistory
+from ..observed.record import Moment, Record
 from ..reports import disk_text
 from ..reports.disk_text import End
 
@@ -16,6 +19,19 @@ _SAME_TIME_US = 100  # The nodes of one power failure end within this time.
 class _Fault(NamedTuple):
     time_us: int
     line: str
+
+
+def has_occurred(kind: str, record: Record, until: Moment) -> bool:
+    """Whether a run has had a fault of the kind that its test declares."""
+    commands = [text for time_us, text in record.orders
+                if time_us <= until.time_us]
+    commands += [text for _, _, text in record.notes[:until.notes]]
+    for name, *words in (text.split(" ") for text in commands):
+        if name == "spoil" or name == "disk" and any(map(is_fault, words)):
+            return True
+        if kind == CRASH_FAULT and name in ("kill", "crash"):
+            return True
+    return False
 
 
 def describe(history: DiskHistory, kills: Sequence[End], steps: Iterable[Step],

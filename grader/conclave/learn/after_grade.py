@@ -33,6 +33,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                 unchecked.add(task.id)
     if len(seen) == 1 and seen <= incomplete and submission == root / "labs":
         return "the task's other tests. Run: grader/grade " + seen.pop()
+    from .next_step import candidates, has_extras
     from .progress import Progress
     progress = Progress(root, submission, plan)
     progress.note_passed(seen - incomplete - unchecked)
@@ -42,14 +43,19 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
         if before.lab == after.lab and after.id in seen - incomplete and \
                 before.id not in incomplete:
             seen.add(before.id)
-    start = next((at for at, one in enumerate(progress.steps)
-                  if one.id in seen), 0)
+    current = next((step for step in reversed(progress.steps)
+                    if step.id in seen), None)
+    ordered = candidates(progress, current)
+    if current:
+        ordered[:0] = [*progress.earlier(current), current]
     step = progress.first_open([
-        one for one in progress.steps[start:] + progress.steps[:start]
-        if one.id not in seen - incomplete
-        and (one.is_assigned or not progress.steps[start].is_assigned)
+        one for one in ordered if one.id not in seen - incomplete
+        and (one.is_assigned or current and not current.is_assigned)
         and (submission / one.folder).is_dir()], is_final=True)
     if step is None:
+        from . import choices
+        if has_extras(progress) and choices.unfinished(progress):
+            return f"choose what to learn next. Run: {progress.command}"
         return "pack your work. Run: make submission" \
             if submission == root / "labs" else ""
     previous = progress.steps[:progress.steps.index(step)][-1:]
@@ -72,10 +78,10 @@ def earlier_lab(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     if failure.stack != OWN or not lab.is_begun or failure.kind == HUNTING or \
             len(stages_of(root / "labs", lab.folder)) < 2:
         return None
-    from . import earlier_labs, route  # A passing check does not need these.
+    from . import earlier_labs  # A passing check does not need these.
     from .progress import Progress
     progress = Progress(root, submission, plan, lab.name)
-    step = route.step_of(root, lab.folder, tasks.checked_by(
+    step = progress.itinerary.step_of(lab.name, tasks.checked_by(
         root / "labs" / lab.folder, failure.name, failure.part, failure.step))
     # With the whole solution at hand, the second run has cleared those labs.
     are_cleared = (root / "solution").is_dir() and \

@@ -8,9 +8,8 @@ from __future__ import annotations
 
 from typing import List, NamedTuple, Optional, Tuple
 
-from ..course import self_study
 from ..submissions import hunts
-from . import markdown, resuming, route, screen
+from . import markdown, next_step, screen
 from .progress import Progress
 from .route import Step
 from .screen import BOLD, DIM, REVERSE, Line
@@ -48,7 +47,7 @@ def _left(progress: Progress, steps: List[Step]) -> List[Step]:
             and not (is_started and progress.verdict(step).passed)]
 
 
-def _unfinished(progress: Progress) -> List[Choice]:
+def unfinished(progress: Progress) -> List[Choice]:
     extras = [step for step in progress.steps
               if step.is_extra and not step.task.optional]
     found: List[Choice] = []
@@ -56,38 +55,18 @@ def _unfinished(progress: Progress) -> List[Choice]:
         steps = [step for step in extras if step.folder == folder]
         left = _left(progress, steps)
         if left:
-            found.append(Choice(steps, left, route.needed_by(
-                progress.root, steps[0], [other.left[0] for other in found])))
+            found.append(Choice(steps, left, progress.itinerary.needed_by(
+                steps[0], [other.left[0] for other in found])))
     return found
 
 
 def offered(session: Session) -> List[Choice]:
-    """The choices, if the next step would lead into another extra."""
+    """The choices, if no other step is open."""
     progress = session.progress
     is_over = session.is_done or session.step.id in progress.skipped
-    if not (is_over and _has_extras(progress)):
-        return []
-    following = session.following()
-    if following is None or not following.is_extra or \
-            following.lab == session.step.lab or following in session.broken():
-        return []
-    store = [step for step in progress.steps
-             if not (step.is_extra or step.task.optional)]
-    return [] if progress.first_open(store) else _unfinished(progress)
-
-
-def _has_extras(progress: Progress) -> bool:
-    return not progress.is_staged and \
-        (progress.submission / self_study.ROUNDS).exists()
-
-
-def without_unchosen(progress: Progress, steps: List[Step]) -> List[Step]:
-    """Leaves out the extras that the learner is not working on."""
-    if not _has_extras(progress):
-        return steps
-    chosen = resuming.extras_in_progress(progress)
-    return [step for step in steps
-            if not step.is_extra or step.lab in chosen] or steps
+    if is_over and next_step.has_extras(progress) and not session.following():
+        return unfinished(progress)
+    return []
 
 
 def _title(progress: Progress, step: Step) -> str:

@@ -13,8 +13,9 @@ from dataclasses import replace
 from typing import Dict, List, Sequence
 
 from ..common.failure import GRADER_ERROR, GraderError
-from ..course import course_file, deadline_steps, tasks
+from ..course import course_file, tasks
 from ..course.discover import Course, test_id
+from ..course.itinerary import Itinerary
 from ..course.official import PlainSeeds
 from ..course.results import LabResult, TestResult, replace_file
 from ..course.spec import REAL, SIM, Test
@@ -30,10 +31,12 @@ class CheckedGrading(Grading):
     """With `only_steps`, no test runs for points, and a step's check includes
     its graded tests. Otherwise the grade has their verdicts already."""
 
-    def __init__(self, path: pathlib.Path, only_steps: bool, order: Order,
-                 report: Report, run: pathlib.Path):
+    def __init__(self, path: pathlib.Path, only_steps: bool,
+                 itinerary: Itinerary, order: Order, report: Report,
+                 run: pathlib.Path):
         super().__init__(order, report, run)
         self._path, self._only_steps = path, only_steps
+        self._itinerary = itinerary
 
     def run(self) -> None:
         if not self._only_steps:
@@ -105,7 +108,7 @@ class CheckedGrading(Grading):
                            lab.name).skipped
         found: Dict[str, List[Test]] = {
             task.id: [] for task in tasks.of_lab(directory)}
-        later = deadline_steps.after_end(directory, lab)
+        later = self._itinerary.unassigned(lab.name)
         for test in self._tests(Course(lab, lab.with_checks(course.tests))):
             task = tasks.step_of(directory, test)
             if not (test.hidden or task and task.optional or task in later):

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Callable, List, Sequence, Set
 
-from . import check, route
+from . import check
 from .progress import Progress
 from .route import Step
 
@@ -41,8 +41,8 @@ def check_until_first(progress: Progress, step: Step,
 def _needed(progress: Progress, step: Step) -> List[Step]:
     """The grader replaces a lab that is not started, if it has a solution."""
     has_solution = (progress.root / "solution").is_dir()
-    return [other for other in route.needed_by(progress.root, step,
-                                               progress.steps)
+    return [other for other in progress.itinerary.needed_by(step,
+                                                            progress.steps)
             if progress.code(other.folder).is_started or not has_solution]
 
 

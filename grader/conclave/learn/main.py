@@ -23,7 +23,7 @@ from ..reports.explanation import printable, short_path
 from ..submissions import hunts
 from ..submissions.older import BadKit
 from . import (changes_page, check, choices, hint_page, model, model_page,
-               notices, puzzles, resuming, route, screen, task_page, terminal)
+               next_step, notices, puzzles, route, screen, task_page, terminal)
 from .check import Outcome
 from .interactive import Interactive
 from .progress import Progress
@@ -182,7 +182,8 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
     if not in_lab:
         raise UsageError(f"there is no task to do in labs/{folder or ''}")
     if not scope:
-        optional = route.optional(ROOT, in_lab[0], label.lower())
+        optional = next((step for step in progress.optional(in_lab[0])
+                         if step.task.label == label.lower()), None)
         if optional is None:
             raise UsageError(
                 f"{folder} has no graded task '{label}'; its tasks are "
@@ -197,8 +198,8 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
             lambda one: not progress.code(one.folder).is_started,
             scope)) or scope
     elif not name:
-        scope = choices.without_unchosen(progress, resuming.ordered(progress))
-    if not label and (is_review or not resuming.is_past_the_course(progress)):
+        scope = next_step.candidates(progress) or scope
+    if not label and (is_review or not next_step.is_past_the_course(progress)):
         scope = [step for step in scope if step.is_assigned] or scope
     session = Session(progress, scope)
     if name and not label:

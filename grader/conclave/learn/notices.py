@@ -7,7 +7,7 @@ from typing import Callable, List
 
 from basics import strays
 
-from ..course import maximum, tasks
+from ..course import maximum
 from ..reports.explanation import short_path
 from ..reports.summary import plural
 from ..submissions import reference
@@ -206,7 +206,7 @@ def _finished(session: Session) -> List[Line]:
         return []
     progress, last = session.progress, session.finished_lab()
     lines = _lab_end(progress, last) if last else []
-    if not session.is_done or session.job():
+    if not session.is_done or session.job() or choices.offered(session):
         return lines
     following, is_assigned = session.following(), session.step.is_assigned
     if following is None or is_assigned and not following.is_assigned:
@@ -227,8 +227,8 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
         return [Line(f"The code of {step.folder} that is due on {due} is "
                      "done. When its written questions are answered, run: "
                      "make submission", GREEN)]
-    optional = route.optional_with_checks(progress.root, step)
-    points = progress.optional_points
+    optional = [other for other in progress.optional(step) if other.task.tests]
+    points = progress.itinerary.optional_points(step.lab)
     done = f"The code of {step.folder} is done. When its answers.md is"
     if any(other.id in points for other in optional):
         done = (f"The required steps of {step.folder} are done, but this "
@@ -250,9 +250,8 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
             if other.id in points else "Optional"
         lines.append(Line(f"{kind}: {other.subject} "
                           f"({progress.command} TASK={other.id})"))
-    labels = [task.label
-              for task in tasks.of_lab(progress.root / "labs" / step.folder)
-              if task.optional and not task.tests]
+    labels = [other.task.label for other in progress.optional(step)
+              if not other.task.tests]
     if labels:
         lines.append(Line(
             f"Optional steps to read: {', '.join(labels)} "

@@ -25,7 +25,7 @@ from ..common import contents
 from ..course import guidance, inputs, self_study, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..submissions.build import build_word
-from . import _due_steps, route
+from . import route
 from .code import LabCode, digest
 from .route import Step
 
@@ -50,8 +50,9 @@ class Progress:
     def __init__(self, root: pathlib.Path, submission: pathlib.Path,
                  plan: CourseFile, wanted: str = ""):
         self.root, self.submission, self.plan = root, submission, plan
-        self.steps = route.steps(root, submission, plan, wanted)
-        self.is_staged = _due_steps.is_staged(plan)
+        self.itinerary = route.itinerary_of(root, submission, plan, wanted)
+        self.steps = route.steps(self.itinerary, submission)
+        self.is_staged = self.itinerary.is_staged
         self._by_lab: Dict[str, List[Step]] = {}
         for step in self.steps:
             self._by_lab.setdefault(step.folder, []).append(step)
@@ -78,9 +79,10 @@ class Progress:
             return "make learn"
         return f"make learn SUBMISSION={shlex.quote(str(self.submission))}"
 
-    @functools.cached_property
-    def optional_points(self) -> Dict[str, int]:
-        return _due_steps.optional_points(self.root, self.plan)
+    def optional(self, step: Step) -> List[Step]:
+        """The optional steps of a step's lab."""
+        return [other for other in self.itinerary.steps
+                if other.lab == step.lab and other.task.optional]
 
     def of_lab(self, step: Step) -> List[Step]:
         return self._by_lab[step.folder]
@@ -104,7 +106,8 @@ class Progress:
         this session, they follow the lab's last step."""
         in_lab = self.of_lab(step)
         if not in_lab[-1].task.optional:
-            added = route.optional_with_checks(self.root, step)
+            added = [other for other in self.optional(step)
+                     if other.task.tests]
             end = self.steps.index(in_lab[-1]) + 1
             self.steps[end:end] = added
             in_lab.extend(added)

@@ -14,11 +14,12 @@ import re
 from typing import Dict, List, NamedTuple, Optional, Sequence, Set
 
 from ..course import guidance, own_tests
+from . import next_step
 from .check import PREPARE, Outcome
 from .checkpoints import DONE, PASSED_AGAIN
 from .history import History
 from .progress import Progress
-from .route import SECOND_ROUND, Step
+from .route import Step
 
 EXPLAIN, VERIFY, SCORE = "explain", "verify", "score"
 EARLIER, OWN_TESTS = "earlier", "own tests"
@@ -165,22 +166,12 @@ class Session:
 
     def following(self) -> Optional[Step]:
         """The task to do after the current one."""
-        steps = self.progress.steps
-        at = steps.index(self.step)
-        later = steps[at + 1:]
-        chosen = [step for step in later if step.lab == self.chosen_lab]
-        # A stretch may have been done before the steps that later ones need.
-        behind = []
-        if self.step.round == SECOND_ROUND:
-            stretch = self.progress.stretch(self.step)
-            behind = [step for step in later if step in stretch]
-            behind += steps[:steps.index(stretch[0])]
-        candidates = [*self.blockers(), *self.broken(), *chosen, *behind,
-                      *later, *steps[:at]]
-        if self.step.is_assigned:
-            candidates.sort(key=lambda step: not step.is_assigned)
-        return self.progress.first_open(candidates,
-                                        unseen=self._unseen_among(later))
+        progress = self.progress
+        later = progress.steps[progress.steps.index(self.step) + 1:]
+        return progress.first_open(
+            [*self.blockers(), *self.broken(),
+             *next_step.candidates(progress, self.step, self.chosen_lab)],
+            unseen=self._unseen_among(later))
 
     def skipped_before(self) -> List[Step]:
         """The skipped steps whose code the current step may lack."""

@@ -176,14 +176,14 @@ class Planning(WithDeadlines):
         self.assertNotIn(b"bob", packed)
         plan = course_file.read(self.write("copy.ini", packed.decode()), ROOT)
         whole = syllabus.apply(plan, self.courses)[-1]
-        sections = course.by_deadline(ROOT, plan, self.courses, hidden=False)
-        self.assertEqual(
-            [list(lab.points()) for lab in (*sections.values(), whole)],
-            [["A"], ["B"], ["A", "B"]])
-        page = course.with_notice(Entry(b"# Lab\n"), plan, self.courses[-1],
-                                  whole, sections).content.decode()
+        itinerary = course.itinerary_of(ROOT, plan, self.courses, hidden=False)
+        self.assertEqual([list(lab.points())
+                          for lab in (*itinerary.courses.values(), whole)],
+                         [["A"], ["B"], ["A", "B"]])
+        page = course.with_notice(Entry(b"# Lab\n"), itinerary,
+                                  self.courses[-1]).content.decode()
         for text in (page, course.due(plan, whole),
-                     "".join(course.describe(plan, [whole], sections))):
+                     "".join(course.describe(itinerary))):
             self.assertRegex(text, "(?s)A.*2025-03-01.*B.*2025-03-10")
 
     def test_students_and_staff_see_each_deadlines_late_policy(self):
@@ -192,14 +192,13 @@ class Planning(WithDeadlines):
                            "closed_after_days = 0\n")
         packed = course.files(plan, self.courses)["course.ini"].content
         plan = course_file.read(self.write("copy.ini", packed.decode()), ROOT)
-        sections = course.by_deadline(ROOT, plan, self.courses, hidden=False)
-        whole = sections["election"]
-        page = course.with_notice(Entry(b"# Lab\n"), plan, whole, whole,
-                                  sections).content.decode()
+        itinerary = course.itinerary_of(ROOT, plan, self.courses, hidden=False)
+        page = course.with_notice(Entry(b"# Lab\n"), itinerary,
+                                  self.courses[-1]).content.decode()
         self.assertRegex(page, "03-01.*10%.*: 3, of which you may use 2.*\n"
                                ".*03-10.* Late work gets no points")
         self.assertRegex(
-            "".join(course.describe(plan, [whole], sections)),
+            "".join(course.describe(itinerary)),
             "03-01.*most_free_days 2.*03-10.*closed_after_days 0")
         self.assertEqual(doubts.about_course(plan), [])
 
@@ -239,6 +238,6 @@ class Planning(WithDeadlines):
                 result["labs"][0]["safety"] = {"percent": used}
                 store.write_json(path, result)
             plan = self.course(f"{BOTH}safety_percent = {announced}\n")
-            warnings = course.other_rules(
-                plan, course.by_deadline(ROOT, plan, self.courses, False))
+            warnings = course.other_rules(plan, course.itinerary_of(
+                ROOT, plan, self.courses, False).courses)
             self.assertEqual(len(warnings), used != announced)

@@ -16,7 +16,7 @@ from classroom.results.store import Graded
 from conclave.course import (course_file, discover, kit, official, schedule,
                              tasks)
 from conclave.hunting import pack
-from conclave.learn import route
+from conclave.learn.progress import Progress
 from conclave.submissions import hand_in
 from packing import __main__ as packing
 from packing import archive, files, publishing, workspace
@@ -59,7 +59,7 @@ class Calendar(WithCalendar):
                          ["1-rpc", "7-register", "8-failover", "2-election"])
 
     def test_tasks_follow_the_deadlines(self):
-        steps = route.steps(ROOT, ROOT / "labs", self.plan())
+        steps = Progress(ROOT, ROOT / "labs", self.plan()).steps
         self.assertEqual(list(dict.fromkeys(step.lab for step in steps)),
                          ["rpc", "register", "election"])
 

@@ -11,9 +11,10 @@ import unittest
 
 import generated_courses as generated
 from authoring import deadline_solution
-from conclave.course import deadline_steps, discover, tasks
+from conclave.course import discover, tasks
 from full_run import IS_FULL
-from packing.course import by_deadline
+from conclave.course.itinerary import Itinerary
+from packing.course import itinerary_of
 from paths import ROOT
 
 SLOW = 25
@@ -96,12 +97,14 @@ class GeneratedDeadlines(unittest.TestCase):
         labs = discover.load_all(ROOT / "labs", ["kv"])
         for seed in range(3 if IS_FULL else 1):
             text = generated.text_of(generated.deadlines(random.Random(seed)))
-            sections = by_deadline(ROOT, generated.plan_of(text), labs)
+            plan = generated.plan_of(text)
+            sections = itinerary_of(ROOT, plan, labs).courses
             titles = sorted(sections, key=lambda key: len(sections[key].tests))
             for title in titles if IS_FULL else titles[:1]:
                 course = sections[title]
                 directory = ROOT / "labs" / course.lab.folder
-                steps = deadline_steps.assigned(directory, course)
+                steps = Itinerary(ROOT, plan.select([title])[0]).assigned(
+                    course.lab.name)
                 graded = [step for step in steps if step.code and any(
                     test.points and not test.hidden for test
                     in tasks.tests_of(directory, step, course.tests))]

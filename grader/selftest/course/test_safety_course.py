@@ -7,6 +7,7 @@ import subprocess
 
 from class_results import Results
 from conclave.course import course_file, discover, syllabus
+from conclave.course.itinerary import Itinerary
 from packing import assignments, compare, course
 from paths import ROOT
 
@@ -114,8 +115,8 @@ class OwnTests(Results):
                 .safety_percent_of("rpc"), percent)
             page = assignments.with_safety(page, graded)
             self.assertEqual(page.count("`own_marked`"), 1 if percent else 0)
-            for text in (page, str(course.describe(plan, [graded],
-                                                   {graded.lab.name: graded})),
+            for text in (page, str(course.describe(Itinerary(
+                             ROOT, plan, [self.original]))),
                          str(compare.differences(
                              ROOT, [graded], "1.8", "1.9"))):
                 self.assertEqual(f" {percent}% of the points" in text,

@@ -16,6 +16,7 @@ from conclave.course import (course_file, deadline_steps, discover,
 from conclave.course.course_file import BadCourse
 from conclave.course.course_keys import AUTOGRADERS
 from conclave.course.discover import Course
+from conclave.course.itinerary import Itinerary
 from conclave.course.older_tests import OlderTests
 from full_run import IS_FULL
 from generated_courses import FIRST_ROUND, FOLDERS, labels, plan_of
@@ -123,10 +124,9 @@ class GeneratedCourses(unittest.TestCase):
     def test_the_assignment_numbers_the_steps_of_each_deadline(self):
         for chosen, plan in self.courses():
             for lab, folder in FOLDERS.items():
-                works = _assigned_steps.by_deadline(plan, lab,
-                                                    by_deadline(plan, lab))
                 text = _assigned_steps.mark_assignment(
-                    (ROOT / "labs" / folder / "README.md").read_text(), works)
+                    (ROOT / "labs" / folder / "README.md").read_text(),
+                    Itinerary(ROOT, plan, LABS, True), lab)
                 ends = [labels(lab).index(deadline.label) + 1
                         for deadline in chosen if deadline.lab == lab]
                 expected = []
@@ -146,15 +146,15 @@ class GeneratedCourses(unittest.TestCase):
 
 class SixWeeks(unittest.TestCase):
     def test_it_is_the_first_round_weighted_by_its_hours(self):
-        works = [_assigned_steps.by_deadline(
-            SIX_WEEKS, lab, by_deadline(SIX_WEEKS, lab))[0] for lab in FOLDERS]
-        self.assertEqual([work.steps[-1].label for work in works],
+        itinerary = Itinerary(ROOT, SIX_WEEKS, LABS, True)
+        deadlines = [itinerary.deadlines(lab)[0] for lab in FOLDERS]
+        self.assertEqual([deadline.steps[-1].label for deadline in deadlines],
                          list(FIRST_ROUND.values()))
-        total = sum(sum(work.hours) for work in works)
-        for work in works:
-            self.assertAlmostEqual(work.section.weight,
-                                   100 * sum(work.hours) / total, delta=2)
-            self.assertTrue(work.questions)
+        hours = [sum(itinerary.hours(deadline)) for deadline in deadlines]
+        for deadline, own in zip(deadlines, hours):
+            self.assertAlmostEqual(deadline.section.weight,
+                                   100 * own / sum(hours), delta=2)
+            self.assertTrue(deadline.questions)
 
     def test_the_store_meets_faults_and_raft_its_randomized_tests(self):
         self.assertLessEqual(
@@ -166,17 +166,16 @@ class SixWeeks(unittest.TestCase):
              if test.safety})
 
     def test_only_the_assigned_questions_are_asked(self):
-        works = _assigned_steps.by_deadline(SIX_WEEKS, "kv",
-                                            by_deadline(SIX_WEEKS, "kv"))
+        itinerary = Itinerary(ROOT, SIX_WEEKS, LABS, True)
         directory = ROOT / "labs/5-kv"
         text = _assigned_steps.mark_assignment(
-            (directory / "README.md").read_text(), works)
+            (directory / "README.md").read_text(), itinerary, "kv")
         questions = text.partition("\n## Questions\n")[2]
         self.assertEqual(re.findall(r"(?m)^(\d+)\. (?!\(Not)", questions),
                          ["1", "3"])
         self.assertNotIn("MGET", questions)
         answers = _assigned_steps.mark_answers(
-            (directory / "answers.md").read_text(), works)
+            (directory / "answers.md").read_text(), itinerary, "kv")
         self.assertEqual(re.findall(r"## Question (\d+)", answers), ["1", "3"])
 
     def test_every_question_of_the_core_labs_has_one_step(self):
@@ -224,9 +223,10 @@ class OtherKeys(unittest.TestCase):
         self.assertEqual(paid(self.section("due = 2027-01-01")), paid(LABS[2]))
         self.addCleanup(discover.load_all, ROOT / "labs", ["kv"])
         plan = replace(SIX_WEEKS, kit="1.12")
-        totals = [sum(course.points().values()) for course
-                  in packing_course.by_deadline(ROOT, plan, discover.load_all(
-                      ROOT / "labs", ["kv"])).values()]
+        itinerary = packing_course.itinerary_of(
+            ROOT, plan, discover.load_all(ROOT / "labs", ["kv"]))
+        totals = [sum(course.points().values())
+                  for course in itinerary.courses.values()]
         self.assertEqual(totals, [27, 110, 95, 29, 14])
 
     def test_a_later_release_keeps_the_points_of_a_pinned_kits_checks(self):

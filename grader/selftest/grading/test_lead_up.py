@@ -8,7 +8,7 @@ from unittest import mock
 
 from conclave import Cluster, Failure, test as scenario
 from conclave.course.results import TestResult
-from conclave.engine import last_fault, planned_faults, verdict
+from conclave.engine import last_fault, verdict
 from conclave.language.disk import Disks
 from conclave.language.story import Step, Story
 from conclave.observed import exchanges
@@ -120,53 +120,24 @@ class Screen(unittest.TestCase):
         self.assertEqual(shown((1, 2, 5), (1, 2, 5), since_us=1), 0)
 
 
-async def crash_all(c):
-    await c.power_cut()
-
-
 @scenario("A vote survives", points=1, rule="its rule", safety=True)
 async def about_a_crash(c):
     """It restarts the node before its checks."""
-    await crash_all(c)
+    await c.power_cut()
     c.check(True, "", "")
-
-
-async def about_damage(c):
-    await c.kill(1)
-    c.check(True, "", "")
-    await c.disk.flip(1, "log", 0)
-
-
-async def rechecks_after_a_crash(c):
-    if c.alive(1):
-        await c.kill(1)
-    c.check(True, "", "")
-    c.check(True, "", "")
-    await c.restart(1)
 
 
 class Heading(unittest.TestCase):
-    def test_a_fault_is_pending_until_the_record_has_its_kind(self):
-        tests = about_a_crash, about_damage, rechecks_after_a_crash
-        for notes, wanted in (((), [True, True, False]),
-                              (["kill"], [False, True, False]),
-                              (["kill", "spoil"], [False, False, False])):
+    def test_a_declared_fault_has_occurred_once_the_record_has_its_kind(self):
+        for notes, wanted in (((), [False, False]),
+                              (["partition"], [False, False]),
+                              (["kill"], [True, False]),
+                              (["spoil"], [True, True])):
             record = Record(print)
             record.notes += [(0, "1", text) for text in notes]
             self.assertEqual(
-                [planned_faults.is_pending(test, "", record, record.moment(0))
-                 for test in tests], wanted)
-
-    def test_a_late_fault_is_pending_if_the_title_names_it(self):
-        for title, notes, wanted in (
-                ("A vote survives a crash", [], True),
-                ("A vote survives a crash", ["kill"], False),
-                ("A vote survives a full disk", [], False)):
-            record = Record(print)
-            record.notes += [(0, "1", text) for text in notes]
-            is_pending = planned_faults.is_pending(
-                rechecks_after_a_crash, title, record, record.moment(0))
-            self.assertEqual(is_pending, wanted, title)
+                [last_fault.has_occurred(kind, record, record.moment(0))
+                 for kind in ("crash", "disk")], wanted)
 
     def test_a_wait_does_not_refute_a_safety_test(self):
         for is_safety, waited, wanted in (

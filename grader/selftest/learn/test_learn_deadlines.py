@@ -28,8 +28,8 @@ def text(lines):
 
 class Routes(WithLabs):
     def steps(self, deadlines):
-        return route.steps(ROOT, self.labs,
-                           plan_of(generated.text_of(deadlines)))
+        return Progress(ROOT, self.labs,
+                        plan_of(generated.text_of(deadlines))).steps
 
     def test_steps_come_in_the_order_in_which_they_are_due(self):
         for seed in range(20 if IS_FULL else 2):
@@ -61,7 +61,7 @@ class Routes(WithLabs):
         in_class = self.steps(FIRST_STORE + later)
         (self.labs / self_study.ROUNDS).touch()
         self.assertEqual(outline(in_class),
-                         outline(route.steps(ROOT, self.labs, CourseFile())))
+                         outline(Progress(ROOT, self.labs, CourseFile()).steps))
 
     def test_no_chapter_shows_a_store_that_does_not_exist_yet(self):
         early = Deadline("persistence", "persistence", "7b", 4)

@@ -1,4 +1,4 @@
-"""Checks without points, for a coordinator whose cancel token fires."""
+"""Step checks, for a coordinator whose cancel token fires."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Checks without points, for the steps of the coordinator."""
+"""Step checks, for the steps of the coordinator."""
 
 from __future__ import annotations
 

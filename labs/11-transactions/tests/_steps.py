@@ -1,4 +1,4 @@
-"""Checks without points, for the steps of the participant."""
+"""Step checks, for the steps of the participant."""
 
 from __future__ import annotations
 

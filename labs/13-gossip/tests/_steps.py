@@ -1,4 +1,4 @@
-"""Gossip: checks without points for single sentences of the steps."""
+"""Gossip: step checks for single sentences of the steps."""
 
 from conclave import Cluster, test
 

@@ -358,7 +358,7 @@ async def nothing_left_behind(c):
       clusters=[{"config": {"election_min_ms": 6000, "election_max_ms": 7000}},
                 {}],
       rule=DURABLE,
-      about="durable", safety=True)
+      about="durable", safety=True, fault="crash")
 async def own_vote_survives_crash(c):
     """A candidate is killed as soon as its first RequestVote reaches a peer.
     The candidate has voted for itself, so after the restart it must not vote

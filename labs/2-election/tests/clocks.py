@@ -133,7 +133,7 @@ async def bad_network(c):
 
 
 @test("After a full restart, elections use higher terms", part="C", points=2,
-      nodes=3, config=BRISK, needs="first_leader", rule=DURABLE)
+      nodes=3, config=BRISK, needs="first_leader", rule=DURABLE, fault="crash")
 async def all_restart(c):
     """All three nodes are killed at once, twice. They must remember their
     terms."""

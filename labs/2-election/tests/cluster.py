@@ -37,7 +37,7 @@ async def first_leader(c):
 
 @test("The cluster elects a new leader after a leader crash",
       part="C", points=1, nodes=5,
-      config=BRISK, needs="first_leader", rule=PROGRESS)
+      config=BRISK, needs="first_leader", rule=PROGRESS, fault="crash")
 async def leader_killed(c):
     """The leader is killed. It later restarts and must rejoin the cluster."""
     old, term = await agree(c)

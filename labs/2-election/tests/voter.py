@@ -234,7 +234,7 @@ SLOW_STORE = dict(CALM, store_sync_ms=300)
 
 @test("A granted vote survives a crash", part="A", points=4,
       peers=[2, 3], config=SLOW_STORE, needs="grants_a_vote", rule=DURABLE,
-      about="durable", safety=True)
+      about="durable", safety=True, fault="crash")
 async def vote_survives_crash(c):
     """The voter is killed and restarted as soon as its reply arrives. A sync
     takes 300 ms, so a reply that was sent before the sync finished is detected.
@@ -322,7 +322,7 @@ async def ask_during_syncs(c: Any, seats: Sequence[Seat]) -> None:
       peers=[2, 3], config=dict(CALM, store_sync_ms=60), logs={1: [1, 1]},
       needs="grants_a_vote", rule=DURABLE,
       about=("term-kept", "term-durable", "durable"),
-      seeds=2)
+      seeds=2, fault="crash")
 async def term_survives_crash(c):
     """The node refuses a vote with a reply that carries a new term, and is
     killed immediately. After the restart it must not vote in an earlier term.

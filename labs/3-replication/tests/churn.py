@@ -86,7 +86,7 @@ async def late_messages(c):
 
 
 @test("Committed commands survive repeated leader crashes", part="D", points=2,
-      nodes=3, config=BRISK, needs="agreement", rule=COMPLETE)
+      nodes=3, config=BRISK, needs="agreement", rule=COMPLETE, fault="crash")
 async def crashing_leaders(c):
     """Three clients propose commands. Three times, the node that last committed
     a command is killed at a random moment and restarted shortly afterwards."""

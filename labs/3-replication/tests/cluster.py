@@ -77,7 +77,7 @@ async def follower_fails(c):
 
 
 @test("Committed entries survive a leader crash", part="C", points=2, nodes=3,
-      config=BRISK, needs="agreement", rule=COMPLETE)
+      config=BRISK, needs="agreement", rule=COMPLETE, fault="crash")
 async def leader_fails(c):
     """Twice, the leader is killed right after it replies to a command. It then
     restarts with the same data directory."""

@@ -250,7 +250,7 @@ async def own_disk_counts(c):
       peers=[2, 3], needs="commits", worlds=("sim",),
       config=dict(SLOW, store_sync_ms=100),
       rule=COMPLETE,
-      about="own-disk", safety=True)
+      about="own-disk", safety=True, fault="crash")
 async def own_disk_counts_again(c):
     """Node 1 syncs five entries that no other node stores. Another leader
     replaces those entries with one entry, and node 1 is elected again. Node

@@ -74,7 +74,7 @@ async def append_to_full_disk(c: Cluster) -> None:
 @test("A follower with a full disk acknowledges only what it has stored",
       part="A", points=1, peers=[2, 3], config=dict(CALM, min_room_mb=1),
       worlds=("sim",), needs="stores_entries", behind="sync_fails",
-      rule=DURABLE, about="term-kept", safety=True)
+      rule=DURABLE, about="term-kept", safety=True, fault="disk")
 async def disk_fills(c: Cluster) -> None:
     """The disk is full when an entry arrives, and heartbeats follow while the
     write is in progress. The first round lasts two minutes. In every second

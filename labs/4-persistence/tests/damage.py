@@ -74,7 +74,7 @@ def places(c: Any, region: Region, every: int) -> List[int]:
 # In the simulated world only: a real disk does not tear where it is told.
 @test("Recovery ignores a write that was torn at any byte", part="A",
       points=2, nodes=1, config=ALONE, worlds=("sim",), rule=TAIL,
-      needs="serves", about="durable", safety=True)
+      needs="serves", about="durable", safety=True, fault="crash")
 async def torn_writes(c):
     """For every k, the node crashes during a sync that leaves only the first k
     bytes of the write on disk. The node must commit commands before and after
@@ -240,7 +240,7 @@ def _check_wording(c: Any, is_right: bool, expected: str, hint: str) -> None:
 
 @test("A flipped bit in the first or a middle record is detected", part="A",
       points=2, nodes=2, peers=[2], config={**CALM, "segment_bytes": 4096},
-      rule=DAMAGE, needs="serves", safety=True)
+      rule=DAMAGE, needs="serves", safety=True, fault="disk")
 async def flip_in_the_middle(c):
     """A follower has nine entries, in about two files. The test damages the
     follower's disk in several ways, one at a time. (1) A bit flips in the
@@ -304,7 +304,8 @@ def more_lost(image: Dict[str, bytes], regions: List[Region]
 
 @test("A last record with a flipped bit is never accepted as an "
       "entry", part="A",
-      points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE, safety=True)
+      points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE, safety=True,
+      fault="disk")
 async def flip_at_the_end(c):
     """A follower's last entry is stored but uncommitted, and is then damaged.
     This damage can look like a torn tail, so the node may drop the entry or
@@ -336,7 +337,7 @@ async def flip_at_the_end(c):
 # In the simulated world only: a machine's disk does not fill up on demand.
 @test("A full disk loses no acknowledged entry", part="A", points=2, nodes=1,
       config={**TIGHT, "min_room_mb": 1}, worlds=("sim",), needs="serves",
-      rule=FULL, safety=True)
+      rule=FULL, safety=True, fault="disk")
 async def full_disk(c):
     """Clients send commands without waiting for replies, and some commands are
     larger than a log file. The free space on the disk is zero, less than the
@@ -384,7 +385,8 @@ async def full_disk(c):
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A failed sync is never treated as successful",
       part="A", points=2, nodes=1,
-      config=TIGHT, worlds=("sim",), rule=DISK, needs="serves", safety=True)
+      config=TIGHT, worlds=("sim",), rule=DISK, needs="serves", safety=True,
+      fault="disk")
 async def failed_sync(c):
     """The n-th sync fails, for n from 1 to 12. After a power failure, every
     command that was acknowledged before or after the failed sync must be
@@ -415,7 +417,8 @@ async def failed_sync(c):
 # In the simulated world only: it counts writes and syncs.
 @test("Recovery survives a crash at each of its writes and syncs",
       part="A", points=2,
-      nodes=1, config=TIGHT, worlds=("sim",), needs="serves", rule=TAIL)
+      nodes=1, config=TIGHT, worlds=("sim",), needs="serves", rule=TAIL,
+      fault="crash")
 async def crash_in_recovery(c):
     """The log spans several files and ends in a torn record. A crash point is
     a write, the start of a sync or the end of a sync. The test crashes the

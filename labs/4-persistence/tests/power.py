@@ -12,7 +12,8 @@ from .words import (BRISK, KEPT, SOON_S, commands, commit_all,
 
 
 @test("A whole cluster restarts with all committed entries", part="A",
-      points=2, nodes=3, config=BRISK, rule=KEPT, needs="serves")
+      points=2, nodes=3, config=BRISK, rule=KEPT, needs="serves",
+      fault="crash")
 async def all_restart(c):
     """Three nodes lose power at the same moment, twice."""
     for time in "ab":
@@ -23,7 +24,7 @@ async def all_restart(c):
 
 @test("A restarted leader and a restarted follower both catch up",
       part="A", points=1, nodes=3,
-      config=BRISK, rule=KEPT, needs="serves")
+      config=BRISK, rule=KEPT, needs="serves", fault="crash")
 async def one_restarts(c):
     """Each node misses the commands that are committed while it is down, and
     must catch up."""
@@ -36,7 +37,7 @@ async def one_restarts(c):
 
 
 @test("Commands keep committing during rolling restarts", part="A", points=1,
-      nodes=3, config=BRISK, rule=KEPT, needs="serves")
+      nodes=3, config=BRISK, rule=KEPT, needs="serves", fault="crash")
 async def rolling_restarts(c):
     """The nodes are killed and restarted one after another, while a client
     keeps proposing commands."""
@@ -81,7 +82,7 @@ async def partition_and_crash(c):
 
 @test("A majority that loses power at once keeps its committed entries",
       part="A", points=3, nodes=5, config=BRISK, rule=KEPT,
-      needs="serves", safety=True)
+      needs="serves", safety=True, fault="crash")
 async def majority_power(c):
     """Only three of five nodes are available, so all three must store each
     committed entry. They lose power as soon as the client has its last
@@ -103,7 +104,7 @@ async def majority_power(c):
 @test("Every acknowledged commit survives a power failure at any moment",
       part="A", points=3, nodes=3, config=BRISK, rule=KEPT, seeds=6,
       needs="serves",
-      about="durable", safety=True)
+      about="durable", safety=True, fault="crash")
 async def power_cuts(c):
     """Clients propose commands continuously. At three random moments, all
     nodes lose power. In the simulator, that tears the writes in progress."""

@@ -45,7 +45,7 @@ def check_restored(c: Any, node: int) -> None:
 
 @test("A node restarts from its snapshot and the entries after it", part="B",
       points=1, nodes=1, config=ALONE, rule=COMPACT, needs="serves",
-      about="durable", safety=True)
+      about="durable", safety=True, fault="crash")
 async def restart_from_snapshot(c):
     """The node commits twenty commands, takes a snapshot, commits five more,
     and loses power. Later, the node restarts a second time, now with no
@@ -217,7 +217,7 @@ async def _damage_large_snapshot(c: Any) -> None:
 
 @test("A damaged snapshot is detected", part="B", points=1,
       nodes=1, config=ALONE, rule=DAMAGE, needs="serves",
-      about="snapshot-equal", safety=True)
+      about="snapshot-equal", safety=True, fault="disk")
 async def damaged_snapshot(c):
     """A bit flips in the snapshot file. Then ranges of that snapshot and of a
     large one are zeroed or overwritten. The node must refuse to start, or

@@ -1,4 +1,4 @@
-"""Leases: checks without points.
+"""Leases: step checks.
 
 Each check needs only the code up to its step in tasks.ini. The voter's checks
 ask for a vote only when the voter's term is durable. The leader's checks allow

@@ -1,4 +1,4 @@
-"""Registers: checks without points.
+"""Registers: step checks.
 
 Each check needs only the code up to its step in tasks.ini. Timestamps are not
 unique before step 6, so these checks never set one register twice.

@@ -1,4 +1,4 @@
-"""Registers: checks without points for single sentences of the steps."""
+"""Registers: step checks for single sentences of the steps."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Failover: checks without points, for active replication."""
+"""Failover: step checks, for active replication."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Failover: checks without points, for a primary and its backups.
+"""Failover: step checks, for a primary and its backups.
 
 Each check needs only the code up to its step in tasks.ini. The test scripts
 the monitor, node 1, and the peers of node 2.

@@ -1,4 +1,4 @@
-"""Failover: checks without points, for servers that join the group."""
+"""Failover: step checks, for servers that join the group."""
 
 from __future__ import annotations
 

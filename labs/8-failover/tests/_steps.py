@@ -1,4 +1,4 @@
-"""Failover: checks without points, for one server that has no backups.
+"""Failover: step checks, for one server that has no backups.
 
 Each check needs only the code up to its step in tasks.ini. The test scripts
 the monitor, node 1, and the peers of node 2.

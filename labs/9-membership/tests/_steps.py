@@ -1,4 +1,4 @@
-"""Checks without points, for steps whose graded tests need later code."""
+"""Step checks, for steps whose graded tests need later code."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Where a new session continues: it finds the work that is in progress."""
+"""Chooses the next step from the itinerary and the student's progress.
+
+A new session of `make learn`, its key n and the last line of a grade all take
+their step from candidates().
+"""
 
 from __future__ import annotations
 
@@ -9,9 +13,60 @@ from .progress import Progress
 from .route import Step
 
 
-def ordered(progress: Progress) -> List[Step]:
-    """All steps, in the order in which a new session looks for an open one: in
-    each round, the work that is in progress comes first."""
+def candidates(progress: Progress, current: Optional[Step] = None,
+               chosen_lab: str = "") -> List[Step]:
+    """The steps that may come next, in order; the first open one does. Without
+    a `current` step, the student continues the work that is in progress.
+
+    None of them runs on a lab that is not started, or is an extra that the
+    student has not chosen."""
+    ordered = _after(progress, current, chosen_lab) if current else \
+        _resumed(progress)
+    missing = _missing_labs(progress, current)
+    steps = [step for step in ordered if missing.isdisjoint(step.stack[:-1])]
+    if not has_extras(progress):
+        return steps
+    chosen = {chosen_lab, *_extras_in_progress(progress)}
+    if current and current.is_extra:
+        chosen.add(current.lab)
+    return [step for step in steps if not step.is_extra or step.lab in chosen]
+
+
+def has_extras(progress: Progress) -> bool:
+    """Whether the learner chooses what follows the store (choices.py)."""
+    return progress.itinerary.has_rounds and not progress.is_staged
+
+
+def _missing_labs(progress: Progress, current: Optional[Step]) -> Set[str]:
+    """The directories of the labs that the student has yet to start. With the
+    whole solution at hand, the current step does not wait for those."""
+    missing = {step.folder for step in progress.steps
+               if step.id not in progress.skipped
+               and not progress.code(step.folder).is_started}
+    if current and (progress.root / "solution").is_dir():
+        missing.difference_update(current.stack)
+    return missing
+
+
+def _after(progress: Progress, current: Step, chosen_lab: str) -> List[Step]:
+    steps = progress.steps
+    at = steps.index(current)
+    later = steps[at + 1:]
+    chosen = [step for step in later if step.lab == chosen_lab]
+    # A stretch may have been done before the steps that later ones need.
+    behind = []
+    if current.round == route.SECOND_ROUND:
+        stretch = progress.stretch(current)
+        behind = [step for step in later if step in stretch]
+        behind += steps[:steps.index(stretch[0])]
+    ordered = [*chosen, *behind, *later, *steps[:at]]
+    if current.is_assigned:
+        ordered.sort(key=lambda step: not step.is_assigned)
+    return ordered
+
+
+def _resumed(progress: Progress) -> List[Step]:
+    """In each round, the work that is in progress comes first."""
     last = _last_worked_on(progress)
     if last is None:
         return list(progress.steps)
@@ -24,7 +79,7 @@ def ordered(progress: Progress) -> List[Step]:
         not step.is_assigned, step.round, step not in first))
 
 
-def extras_in_progress(progress: Progress) -> Set[str]:
+def _extras_in_progress(progress: Progress) -> Set[str]:
     """The labs whose extra steps the student has last opened or edited."""
     last = _last_worked_on(progress)
     return {step.lab for step in progress.steps if step.is_extra and (

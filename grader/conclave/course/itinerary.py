@@ -1,0 +1,320 @@
+"""The itinerary: which steps a course assigns, when, and in which order.
+
+A class goes from deadline to deadline. If its course ends a lab at a step, the
+remaining steps come last, without points. Self-study takes two rounds: first
+each core lab up to its heading "Limits", which gives a working store, and then
+the rest in chapters (chapters.py). The electives follow.
+
+The itinerary reads no student's code; learn/next_step.py adds the progress. It
+loads the labs' tests only if it must, because that takes longer than a check.
+"""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import math
+import pathlib
+from dataclasses import dataclass, replace
+from typing import (Callable, Collection, Dict, List, Mapping, Optional,
+                    Sequence, Set, Tuple)
+
+from basics.lab_names import by_precedence, folders_in, name_of
+
+from . import (chapters, deadline_steps, discover, frozen_tests, schedule,
+               syllabus, tasks)
+from .course_file import Assignment, CourseFile
+from .deadline_steps import Hours
+from .discover import Course
+from .older_tests import OlderTests
+from .spec import SIM, Test
+from .steps import Step, in_rounds
+from .tasks import Task
+
+# The other electives use only what the store uses of lab 1.
+_USE_THE_REST_OF_RPC = ("register", "failover", "sharding", "transactions")
+
+
+@dataclass(frozen=True)
+class Deadline:
+    """What a section adds to the earlier deadlines of its lab."""
+
+    section: Assignment  # without keys, if the course file has none
+    steps: Tuple[Task, ...]
+    questions: Tuple[int, ...]  # the numbers of the written questions
+    is_first: bool
+
+
+@dataclass(frozen=True, eq=False)
+class Itinerary:
+    """Every method may raise BadCourse, BadKit and GraderError."""
+
+    root: pathlib.Path
+    plan: CourseFile
+    # The labs before syllabus.apply(). None loads them, without hidden tests.
+    labs: Optional[Sequence[Course]] = None
+    hidden: bool = False            # `labs` has the kit's hidden tests
+    supplied: Collection[str] = ()  # labs to leave out, besides `supply`
+    wanted: str = ""                # a lab to include in any case
+    has_rounds: bool = False        # self-study
+
+    @property
+    def is_staged(self) -> bool:
+        """Whether the course leaves a lab before the lab's end."""
+        return any(lab.earlier or lab.through
+                   for lab in self.plan.labs.values())
+
+    # Tests
+
+    @functools.cached_property
+    def graded(self) -> Mapping[str, Course]:
+        """By lab, the tests of all of its deadlines or of the selected one."""
+        return self._graded_by(self.plan)
+
+    @functools.cached_property
+    def courses(self) -> Mapping[str, Course]:
+        """By title, the tests of each section of the course file."""
+        plan = self.plan
+        found: Dict[str, Course] = {}
+        # Each turn selects one more deadline of every lab.
+        for turn in itertools.zip_longest(*map(plan.sections_of, plan.labs)):
+            sections = [section for section in turn if section]
+            selected = plan.selecting(*sections)
+            graded = self.graded if selected == plan else \
+                self._graded_by(selected)
+            found.update((section.title, graded[section.name])
+                         for section in sections if section.name in graded)
+        return found
+
+    @functools.cached_property
+    def _defined(self) -> Sequence[Course]:
+        return frozen_tests.load_all(self.root, self.plan.kit) \
+            if self.labs is None else self.labs
+
+    def _graded_by(self, plan: CourseFile) -> Dict[str, Course]:
+        courses = syllabus.apply(plan, self._defined, self.hidden)
+        if plan.kit:
+            kit = OlderTests(self.root, plan.kit)
+            courses = [replace(course, tests=tuple(
+                kit.asked(course.lab, course.tests))) for course in courses]
+        return {course.lab.name: course for course in courses}
+
+    def tests_of(self, task: Task) -> List[Test]:
+        """A step's check, with the points that the course gives."""
+        course = self.graded[task.lab]
+        return tasks.tests_of(self.directory(task.lab), task,
+                              course.lab.with_checks(course.tests))
+
+    def optional_points(self, lab: str) -> Dict[str, int]:
+        """By id, the optional steps that give points. An earlier kit's tests
+        may check steps that are optional today."""
+        found = {}
+        for task in tasks.of_lab(self.directory(lab)):
+            if task.optional and self.plan.kit:
+                found[task.id] = sum(test.points
+                                     for test in self.tests_of(task))
+        return {step: points for step, points in found.items() if points}
+
+    def _checked(self, lab: str, title: str = "") -> List[Task]:
+        """The required steps that have a check, in a lab or at a deadline."""
+        directory, sections = self.directory(lab), self.plan.sections_of(lab)
+        steps = deadline_steps.required(directory)
+        if not (steps and (self.plan.kit or any(
+                section.parts or section.drop for section in sections))):
+            return steps
+        course = self.courses[title] if title and sections else \
+            self.graded[lab]
+        checked = {tasks.step_of(directory, test)
+                   for test in course.lab.with_checks(course.tests)
+                   if test.in_steps and not test.hidden and SIM in test.worlds}
+        return [task for task in steps if task in checked]
+
+    # Deadlines
+
+    @functools.cached_property
+    def _folders(self) -> Mapping[str, str]:
+        return {name_of(folder): folder for folder in by_precedence(
+            folders_in(self.root / "labs"))}
+
+    def directory(self, lab: str) -> pathlib.Path:
+        return self.root / "labs" / self._folders.get(lab, lab)
+
+    @functools.cached_property
+    def all_deadlines(self) -> Callable[[str], Tuple[Deadline, ...]]:
+        """A lab's deadlines, from the first."""
+        return functools.lru_cache(maxsize=None)(self._find_deadlines)
+
+    def _find_deadlines(self, lab: str) -> Tuple[Deadline, ...]:
+        """A lab's steps are done in order, so a deadline also takes the open
+        steps before its own."""
+        directory = self.directory(lab)
+        required = deadline_steps.required(directory)
+        in_lab = self._checked(lab)
+        found: List[Deadline] = []
+        start = 0
+        for section in self.plan.sections_of(lab) or \
+                [Assignment(name=lab, title=lab)]:
+            with syllabus.naming_errors(self.plan, section):
+                last = deadline_steps.last_step(directory, section)
+            own = [task for task in self._checked(lab, section.title)
+                   if last is None or task.line <= last.line]
+            end = max(start, required.index(own[-1]) + 1 if own else 0)
+            steps = [task for task in required[start:end]
+                     if task in own or task in in_lab]
+            questions = [number for task in steps for number in task.questions]
+            if end == len(required) and (start < end or not found):
+                questions += deadline_steps.general_questions(directory)
+            found.append(Deadline(section, tuple(steps),
+                                  tuple(sorted(questions)), not found))
+            start = end
+        return tuple(found)
+
+    def deadlines(self, lab: str) -> Tuple[Deadline, ...]:
+        """all_deadlines() up to the selected one."""
+        selected = self.plan.labs.get(lab)
+        count = len(self.plan.earlier_deadlines(selected)) if selected else 0
+        return self.all_deadlines(lab)[:count + 1]
+
+    def assigned(self, lab: str) -> List[Task]:
+        """The steps of deadlines()."""
+        return [task for deadline in self.deadlines(lab)
+                for task in deadline.steps]
+
+    def unassigned(self, lab: str) -> List[Task]:
+        """A lab's other steps that are not optional."""
+        assigned = self.assigned(lab)
+        return [task for task in deadline_steps.required(self.directory(lab))
+                if task not in assigned]
+
+    def hours(self, *deadlines: Deadline) -> Optional[Hours]:
+        """The estimate for some deadlines of one lab."""
+        lab = deadlines[0].section.name
+        return deadline_steps.hours(
+            self.directory(lab), self.graded[lab].lab.hours,
+            sum(len(deadline.steps) for deadline in deadlines),
+            has_reading=deadlines[0].is_first)
+
+    def lab_hours(self, lab: str) -> str:
+        """An estimate such as "8-12" for the assigned steps."""
+        hours = self.unassigned(lab) and self.hours(*self.deadlines(lab))
+        return "-".join(map(str, sorted(set(hours)))) if hours else \
+            self.graded[lab].lab.hours
+
+    def last_steps(self, section: Assignment) -> Dict[str, Task]:
+        """By directory, the last step that is due in each unfinished lab of a
+        deadline's node. A lab's first deadline is always due."""
+        plan, found = self.plan, {}
+        date = plan.deadline(section)
+        for lab in self.courses[section.title].lab.stages:
+            if lab != section.name and (lab not in plan.labs
+                                        or lab in plan.handed_out):
+                continue  # Students have the whole solution.
+            due: List[Task] = []
+            for deadline in self.all_deadlines(lab):
+                other = plan.deadline(deadline.section)
+                if date and other and other > date and not deadline.is_first:
+                    break
+                due += deadline.steps
+                if deadline.section.title == section.title:
+                    break
+            directory = self.directory(lab)
+            if due and due[-1] != deadline_steps.required(directory)[-1]:
+                found[directory.name] = due[-1]
+        return found
+
+    # Steps
+
+    @functools.cached_property
+    def steps(self) -> Tuple[Step, ...]:
+        """The route in its order, and then the steps that are not on it."""
+        labs = [name_of(folder)
+                for folder in schedule.order(self.root, self.plan)]
+        others = [name_of(folder) for folder in self._stack(self.wanted)
+                  if name_of(folder) not in labs] if self.wanted else []
+        every = [step for lab in (*labs, *others)
+                 for step in self._steps_of(lab, lab in labs)]
+        route = [step for step in every if step.is_on_route]
+        return (*self._in_order(route),
+                *(step for step in every if not step.is_on_route))
+
+    def _stack(self, lab: str) -> Tuple[str, ...]:
+        return tuple(self._folders[name] for name in discover.stages_of(
+            self.root / "labs", self._folders[lab]))
+
+    def step_of(self, lab: str, task: Optional[Task]) -> Step:
+        """A task without its place on the route. None is the lab's start."""
+        return Step(task or Task("", 0), self._folders[lab], self._stack(lab),
+                    ())
+
+    def _steps_of(self, lab: str, is_in_course: bool) -> List[Step]:
+        deadlines = self.deadlines(lab)
+        titles = {task.id: deadline.section.title for deadline in deadlines
+                  for task in deadline.steps
+                  if is_in_course or not self.is_staged}
+        is_divided = len(self.plan.sections_of(lab)) > 1 or \
+            bool(deadlines[0].section.through)
+        checked = {task.id for task in self._checked(lab)}
+        if deadlines[-1].section.title in self.plan.selected:
+            checked.update(titles)  # Only that deadline's tests are graded.
+        start = replace(self.step_of(lab, None), is_supplied=(
+            lab != self.wanted and lab in (*self.supplied, *self.plan.supply)))
+        seen: Set[Tuple[str, str]] = set()
+        found, position = [], 0
+        for task in tasks.of_lab(self.directory(lab)):
+            if task.id not in checked:
+                found.append(replace(start, task=task,
+                                     is_assigned=task.optional))
+                continue
+            position += 1
+            title = titles.get(task.id, "")
+            found.append(replace(
+                start, task=task, position=position, milestone=task.milestone,
+                new_code=tuple(code for code in task.code if code not in seen),
+                deadline=title, section=title if is_divided else "",
+                is_assigned=bool(title)))
+            seen.update(task.code)
+        return found
+
+    @functools.cached_property
+    def _ranks(self) -> Mapping[str, int]:
+        """chapters.ranks() by id, for the labs that have a first round."""
+        found: Dict[str, int] = {}
+        for directory in map(self.directory, self._folders):
+            if tasks.has_first_round(directory):
+                ranks = chapters.ranks(tasks.of_lab(directory))
+                found.update((task.id, ranks[task.label])
+                             for task in deadline_steps.required(directory))
+        return found
+
+    def _in_order(self, by_lab: Sequence[Step]) -> List[Step]:
+        """Steps that are due at the same time keep the order of self-study.
+        So do the steps that are not assigned, which come last."""
+        labs = {step.lab for step in by_lab}
+        ranks = {step: rank for step, rank in self._ranks.items()
+                 if step.partition("/")[0] in labs}
+        if self.is_staged:
+            times = schedule.times(self.root, self.plan)
+            return in_rounds(sorted(by_lab, key=lambda step: (
+                times[step.deadline] if step.is_assigned else math.inf,
+                ranks.get(step.id, math.inf))), ranks)
+        if not self.has_rounds:
+            return list(by_lab)
+        store = sorted((step for step in by_lab if step.id in ranks),
+                       key=lambda step: ranks[step.id])
+        return in_rounds(store, ranks) + \
+            [step for step in by_lab if step.id not in ranks]
+
+    def needed_by(self, step: Step, among: Sequence[Step]) -> List[Step]:
+        """The assigned steps of earlier labs whose code a check runs on."""
+        stops, ranks = chapters.stops(), self._ranks
+        is_in_store = tasks.has_first_round(self.directory(step.lab))
+
+        def is_needed(other: Step) -> bool:
+            rank = ranks.get(other.id, -1)
+            if 0 <= rank < len(stops) and stops[rank].chapter.is_optional:
+                return step.lab in _USE_THE_REST_OF_RPC
+            return not is_in_store or rank <= ranks.get(step.id, -1)
+
+        return [other for other in among if other.folder in step.stack[:-1]
+                and other.is_assigned and not other.task.optional
+                and is_needed(other)]
