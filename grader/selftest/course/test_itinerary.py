@@ -177,7 +177,8 @@ class Readers(WithLoadedLabs):
                         ignore=shutil.ignore_patterns("tests"))
         shutil.copytree(self.labs / "1-rpc", root / "labs/1-rpc")
         (root / "course.ini").write_text("[lab auction]\nthrough = auction/2")
-        itinerary = Itinerary(root, course_file.read(root / "course.ini", root))
+        plan = course_file.read(root / "course.ini", root)
+        itinerary = Itinerary(root, plan)
         own = [(step.id, step.is_assigned) for step in itinerary.steps
                if step.lab == "auction" and step.is_on_route]
         end = [step for step, _ in own].index("auction/2") + 1

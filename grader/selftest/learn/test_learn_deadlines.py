@@ -9,7 +9,7 @@ from unittest import mock
 import generated_courses as generated
 from conclave.course import self_study
 from conclave.course.course_file import CourseFile
-from conclave.learn import main, milestones, notices, route, screen
+from conclave.learn import main, milestones, notices, screen
 from conclave.learn.progress import Progress
 from full_run import IS_FULL
 from generated_courses import FIRST_ROUND, FOLDERS, Deadline, labels, plan_of
@@ -60,8 +60,8 @@ class Routes(WithLabs):
                      ("persistence", "13f", 13), ("replication", "11", 13))]
         in_class = self.steps(FIRST_STORE + later)
         (self.labs / self_study.ROUNDS).touch()
-        self.assertEqual(outline(in_class),
-                         outline(Progress(ROOT, self.labs, CourseFile()).steps))
+        alone = Progress(ROOT, self.labs, CourseFile()).steps
+        self.assertEqual(outline(in_class), outline(alone))
 
     def test_no_chapter_shows_a_store_that_does_not_exist_yet(self):
         early = Deadline("persistence", "persistence", "7b", 4)

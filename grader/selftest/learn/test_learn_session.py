@@ -255,10 +255,10 @@ class Code(WithLabs):
     def test_an_unwritten_earlier_lab_is_named(self):
         def result():
             progress = Progress(self.top, self.labs, CourseFile())
-            return str(screen.result(Session(progress, [
-                one for one in progress.steps if one.folder == LAB])))
+            return str(notices.status(Session(progress, [
+                one for one in progress.steps if one.folder == LAB]))[1:])
 
-        self.assertIn("your code for 1-rpc", result())
+        self.assertRegex(result(), "your 1-rpc.*TASK=rpc/0a")
         self.save("1-rpc", {"mine.c": "int mine;"})
         self.assertEqual(result(), "[]")
 
