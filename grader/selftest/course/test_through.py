@@ -178,9 +178,8 @@ class SixWeeks(unittest.TestCase):
             (directory / "answers.md").read_text(), itinerary, "kv")
         self.assertEqual(re.findall(r"## Question (\d+)", answers), ["1", "3"])
 
-    def test_every_question_of_the_core_labs_has_one_step(self):
-        for folder in FOLDERS.values():
-            directory = ROOT / "labs" / folder
+    def test_every_question_has_one_step(self):
+        for directory in (path.parent for path in ROOT.glob("labs/*/lab.mk")):
             listed = []
             for step in deadline_steps.required(directory):
                 listed += step.questions
