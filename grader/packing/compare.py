@@ -8,6 +8,7 @@ import pathlib
 from collections import Counter
 from typing import Dict, List, NamedTuple, Optional, Sequence
 
+from basics import strays
 from conclave.course import (discover, frozen_archives, kit, releases, safety,
                              scoring, step_points)
 from conclave.course.discover import Course
@@ -97,7 +98,7 @@ def _code(root: pathlib.Path, folder: str, number: str
             ("hidden", hidden / folder, hidden)):
         if number == kit.number(root):
             files = {path.name: path.read_bytes()
-                     for path in today.glob("*.py")}
+                     for path in strays.glob(today, "*.py")}
         else:
             archive = frozen_archives.find(archives / "older", folder, number)
             if archive and kit_order(archive.parent.name) > kit_order(number):

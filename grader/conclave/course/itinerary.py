@@ -229,8 +229,9 @@ class Itinerary:
         """The route in its order, and then the steps that are not on it."""
         labs = [name_of(folder)
                 for folder in schedule.order(self.root, self.plan)]
+        has_node = (self.directory(self.wanted) / "lab.mk").is_file()
         others = [name_of(folder) for folder in self._stack(self.wanted)
-                  if name_of(folder) not in labs] if self.wanted else []
+                  if name_of(folder) not in labs] if has_node else []
         every = [step for lab in (*labs, *others)
                  for step in self._steps_of(lab, lab in labs)]
         route = [step for step in every if step.is_on_route]
