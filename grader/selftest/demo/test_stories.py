@@ -46,7 +46,10 @@ class Stories(unittest.TestCase):
         """Plays them in turn, each after some random commands."""
         rng = random.Random(f"{SEED} {lab}")
         for number, story in enumerate(find(ROOT / "labs", lab).stories, 1):
-            demo.type(*visit(lab, rng, 10 if IS_FULL else 3), "finished")
+            for line in visit(lab, rng, 10 if IS_FULL else 3):
+                if IS_FULL or not line.startswith("load"):  # It is expensive.
+                    demo.type(line)
+            demo.type("finished")
             demo.until("unknown command 'finished'")
             demo.type(f"patience {LIMIT_S:g}", f"story {number}")
             for at, step in enumerate(story.steps, 1):
@@ -108,8 +111,9 @@ class Stories(unittest.TestCase):
             ("kv", 1, "set a blue; set b 1; set c 2; damage 2 blue pink; "
              "multi; @1 multi; @3 multi; patience 0.01"),
             ("failover", 1, "set a 1; restart all"),
-            ("transactions", 2, "txn end 8 9000000000000000 1 abort"))
-        for lab, number, lines in cases[:None if IS_FULL else 2]:
+            ("transactions", 2, "txn prepare 8 9000000000000000 1 8 get bob; "
+             "txn end 8 9000000000000000 1 abort"))
+        for lab, number, lines in cases if IS_FULL else cases[:2]:
             demo = self.start("--lab", lab)
             demo.type(*lines.split("; "), f"story {number}")
             while demo.until(r"^(\[\d/\d\])|^The scenario has ended")[1]:
