@@ -10,6 +10,7 @@ from classroom.marks import doubts
 from conclave.course import course_file
 from paths import ROOT
 
+SLOW = 5
 COURSE = """[course]
 zone = {zone}
 roster = roster.csv

@@ -8,6 +8,7 @@ from learner import Workspace
 from paths import ROOT
 from shared_objects import share_objects
 
+SLOW = 10
 NAMED = "The bug is probably in your 1-rpc"
 
 

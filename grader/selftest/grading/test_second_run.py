@@ -25,6 +25,7 @@ from conclave.engine.trial import blank
 from paths import ROOT
 from test_stopping import trial
 
+SLOW = 5
 LABS = "first", "second"
 STACKS = scoring.OWN, scoring.ON_REFERENCE
 

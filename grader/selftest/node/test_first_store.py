@@ -17,6 +17,7 @@ from conclave.common import ports
 from sim_world import BUILD, ROOT, make, real_node
 from store_nodes import Nodes, pipeline
 
+SLOW = 5
 MAX_VALUE = 512 << 10
 MAX_PATTERN = 4096
 MAX_ENTRY = (1 << 20) - 32 - 40 - 12  # MAX_COMMAND_BYTES

@@ -8,6 +8,7 @@ import unittest
 
 from paths import ROOT
 
+SLOW = 5
 FOLDERS = ("grader", "labs", "solution")
 VERSION = (3, 9)
 

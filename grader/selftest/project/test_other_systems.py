@@ -16,6 +16,8 @@ from conclave.course import course_file
 from fake_engine import values
 from paths import ROOT
 
+SLOW = 5
+
 
 class Scratch(unittest.TestCase):
     """PATH has only basic tools, so no real container engine is found."""

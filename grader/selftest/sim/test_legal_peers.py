@@ -11,6 +11,7 @@ import unittest
 
 from sim_world import ROOT, reference
 
+SLOW = 5
 PLANS = {"follower": "replication", "leader": "replication",
          "follower-disk": "persistence", "leader-disk": "persistence",
          "follower-members": "membership"}

@@ -26,7 +26,7 @@ def around(*limits):
     return [b"%d" % (limit + step) for limit in limits for step in (-1, 0, 1)]
 
 
-# The limits of the store's integer types, of its sums of times, and of a value.
+# The limits of the store's integer types, its sums of times, and a value.
 BOUNDARIES = around(0, 2 ** 31, -2 ** 31, 2 ** 32, INT64_MAX, -2 ** 63,
                     2 ** 64 - 2, INT64_MAX // 4, INT64_MAX // 4000,
                     INT64_MAX // 1000, -INT64_MAX // 1000, 2 ** 19, 2 ** 29)
