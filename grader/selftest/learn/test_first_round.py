@@ -106,8 +106,9 @@ class FirstRound(unittest.TestCase):
         for test, is_needed in ("keys", False), ("counters_restored", True):
             report = work.run("grader/grade", f"kv/{test}", "--world=sim",
                               "--no-memory-checks", status=1)
-            self.assertEqual("snapshot_file.c" in report, is_needed, report)
-            self.assertNotIn("once.c", report)
+            self.assertEqual("runs on your 4-persistence" in report, is_needed,
+                             report)
+            self.assertNotIn("your 1-rpc", report)
         work.save("labs/5-kv/state.c", written)
 
     def test_a_stuck_learner_continues_and_returns_in_a_low_panel(self):
