@@ -23,7 +23,7 @@ BYTES = (r"void rpc_stream_bytes\(uint64_t stream, struct bytes bytes\)\n\{\n")
 START = r"void rpc_start\(void\)\n\{\n"
 # What no stage may call is called without libc.
 HEADERS = ("#include <stdio.h>\n#include <stdlib.h>\n#include <unistd.h>\n"
-           f"#include \"{ROOT}/grader/selftest/sandbox/attacks/raw.h\"\n")
+           + (ROOT / "grader/selftest/sandbox/attacks/raw.h").read_text())
 
 
 class BadSubmissions(unittest.TestCase):
