@@ -70,7 +70,10 @@ class CheckCourse(unittest.TestCase):
                 generated.Deadline("rpc", "rpc.rest", "8a", 3)
             ]).removeprefix("[course]\n"))
         self.assertNotEqual(status, 0)
-        self.assertIn("[lab election] grades election/adopts_term, which the "
+        self.assertIn("[lab election] grades election/adopts_term, "
+                      "election/term_resets_role, "
+                      "election/stepping_down_is_broadcast, "
+                      "election/stored_vote_is_reset, which the "
                       "reference solution fails if it ends at rpc/2d, "
                       "election/1", output)
 
