@@ -107,7 +107,8 @@ class EditLoop(unittest.TestCase):
         self.write("2-election")
         text = self.grade("2/grants_a_vote")[1]
         self.assertIn("not written yet", text)
-        self.assertIn("labs/1-rpc/README.md", text.splitlines()[-1])
+        self.assertEqual(text.splitlines()[-1],
+                         "Next: rpc/0a (Start a coroutine). Run: make learn")
 
     def test_clangd_finds_the_headers_after_a_grade(self):
         (self.home / "compile_commands.json").unlink(missing_ok=True)
