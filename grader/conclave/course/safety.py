@@ -8,6 +8,9 @@ from . import raft_rules
 from .discover import Course
 from .spec import SAFETY_SINCE, Lab, Test, kit_order
 
+# Rules that only a test can report, and the first kit with such a test.
+_FIRST_KIT = {"restarts": "1.13"}
+
 
 def is_in_kit(version: Optional[str]) -> bool:
     """Whether a kit has the deduction. None is this kit."""
@@ -32,8 +35,10 @@ def tests_of(course: Course) -> Sequence[Test]:
             and (test.points or test.paid_earlier)]
 
 
-def rules_of(lab: Lab) -> Sequence[str]:
-    """The ids of the safety rules that hold in a lab."""
+def rules_of(lab: Lab, version: Optional[str] = None) -> Sequence[str]:
+    """The ids of the safety rules that hold in a lab, with a kit's tests."""
     shared = raft_rules.safety_rules() if "election" in lab.stages else ()
-    return [*(name for name in shared if name not in lab.replaces),
+    absent = [name for name, first in _FIRST_KIT.items()
+              if version and kit_order(version)[:2] < kit_order(first)]
+    return [*(name for name in shared if name not in (*lab.replaces, *absent)),
             *(rule.name for rule in lab.rules if rule.safety)]

@@ -265,6 +265,19 @@ class Next(WithLoadedLabs):
             session = self.learn(CourseFile(), passing, done[-1].id)
             self.assertEqual(session.following().id, "election/1")
 
+    def test_a_check_needs_the_assigned_steps_of_every_earlier_lab(self):
+        itinerary = Itinerary(ROOT, plan_of(
+            "[lab rpc]\nthrough = rpc/8a\n"
+            "[lab election]\nthrough = election/7\n"
+            "[lab replication]\nthrough = replication/8e\n"
+            "[lab persistence]\nthrough = persistence/2c\n"))
+        assigned = [step for step in itinerary.steps
+                    if step.is_assigned and not step.task.optional]
+        self.assertEqual(assigned[-1].id, "persistence/2c")
+        self.assertEqual(
+            itinerary.needed_by(assigned[-1], itinerary.steps),
+            [step for step in assigned if step.lab != "persistence"])
+
     def test_a_later_deadline_waits_for_the_lab_that_it_runs_on(self):
         plan = plan_of("[lab election]\n[lab gossip]\n[lab replication]\n")
         done = [step for step in Progress(ROOT, self.labs, plan).steps
