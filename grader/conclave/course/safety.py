@@ -6,7 +6,7 @@ from typing import Dict, Optional, Sequence
 
 from . import raft_rules
 from .discover import Course
-from .spec import SAFETY_SINCE, Lab, Test, kit_order
+from .spec import SAFETY_SINCE, Lab, Test, _is_since
 
 # Rules that only a test can report, and the first kit with such a test.
 _FIRST_KIT = {"restarts": "1.13"}
@@ -14,7 +14,7 @@ _FIRST_KIT = {"restarts": "1.13"}
 
 def is_in_kit(version: Optional[str]) -> bool:
     """Whether a kit has the deduction. None is this kit."""
-    return not version or kit_order(version)[:2] >= kit_order(SAFETY_SINCE)
+    return _is_since(version, SAFETY_SINCE)
 
 
 def percents(courses: Sequence[Course], chosen: Sequence[Course]
@@ -39,6 +39,6 @@ def rules_of(lab: Lab, version: Optional[str] = None) -> Sequence[str]:
     """The ids of the safety rules that hold in a lab, with a kit's tests."""
     shared = raft_rules.safety_rules() if "election" in lab.stages else ()
     absent = [name for name, first in _FIRST_KIT.items()
-              if version and kit_order(version)[:2] < kit_order(first)]
+              if not _is_since(version, first)]
     return [*(name for name in shared if name not in (*lab.replaces, *absent)),
             *(rule.name for rule in lab.rules if rule.safety)]

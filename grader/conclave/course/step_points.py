@@ -13,13 +13,12 @@ from typing import Optional
 
 from . import tasks
 from .discover import Course
-from .spec import SIM, STEP_POINTS_SINCE, Test, kit_order
+from .spec import SIM, STEP_POINTS_SINCE, Test, _is_since
 
 
 def is_in_kit(version: Optional[str]) -> bool:
     """Whether a kit has the rule. None is this kit."""
-    return not version or \
-        kit_order(version)[:2] >= kit_order(STEP_POINTS_SINCE)
+    return _is_since(version, STEP_POINTS_SINCE)
 
 
 def with_counted_checks(directory: pathlib.Path, course: Course) -> Course:

@@ -90,8 +90,8 @@ def choose(
         )
     if unused:
         notices.append(
-            f"to run the supplied solution of {listed(unused)} instead of "
-            f"yours, add REFERENCE={','.join([*replaced, *unused])}"
+            f"to run the supplied solution instead of your {listed(unused)}, "
+            f"add REFERENCE={','.join([*replaced, *unused])}"
         )
     title = f"{source.name}/"
     if given:
