@@ -7,7 +7,7 @@ READ = $(sort $(shell awk '/^(export )?[A-Z_]+ *[:+]?=/ { own[$$1 == "export" ? 
         read[substr($$0, RSTART + 2, RLENGTH - 3)]; $$0 = substr($$0, RSTART + RLENGTH) } } \
     END { for (name in read) if (!(name in own)) print name }' $(wildcard Makefile \
     grader/*.mk grader/*/*.mk grader/conclave/*/*.mk labs/*/commands.mk) 2>/dev/null))
-GIVEN = $(filter-out CURDIR OS $(filter-out %FLAGS,$(GIVEN_TO_TOOLS)),$(READ)) \
+GIVEN = $(filter-out CURDIR MFLAGS OS $(filter-out %FLAGS,$(GIVEN_TO_TOOLS)),$(READ)) \
         $(NAMES:%=STAGE_%) $(CAPITALS) $(NAMES:%=OLDER_%) \
         $(foreach name,$(NAMES),$(addprefix $(name).,app below flags))
 # What make, compilers, and programs that are started here read.
