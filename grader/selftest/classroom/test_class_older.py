@@ -242,6 +242,9 @@ class Older(Results):
     def test_kit_1_12(self):
         self.check_term("809f47b1")
 
+    def test_kit_1_13(self):
+        self.check_term("fa8d7a63")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 

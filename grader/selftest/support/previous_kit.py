@@ -11,7 +11,8 @@ from sim_world import BUILD, ROOT
 WITH_COURSE_FILES = {"1.3": "41c5bcdc", "1.4": "d18e70f2", "1.5": "354719f2",
                      "1.6": "0bcb6f6b", "1.7": "06caabf1", "1.8": "b101a9b6",
                      "1.9": "f63cac10", "1.10": "4a2b07ea",
-                     "1.11": "ace6937f", "1.12": "809f47b1"}
+                     "1.11": "ace6937f", "1.12": "809f47b1",
+                     "1.13": "fa8d7a63"}
 COMMIT = "354719f2"   # kit 1.5
 
 
