@@ -11,7 +11,7 @@
     {"student": "carla", "with": "bob", "reason": "Partners"}
 
 read_overrides() checks the form. resolved() then checks every name against the
-results: an entry that would do nothing is an error. docs/instructor.md has the
+results: an entry that would do nothing is an error. docs/manual-points.md has the
 meaning of each key.
 """
 

@@ -2,7 +2,7 @@
 
     NAME: PYTHON_TYPE = key(TYPE, DEFAULT, READERS, "documentation")
 
-The parser, the course files of packages, and the table in docs/teaching.md
+The parser, the course files of packages, and the table in docs/course-file.md
 all follow from it.
 """
 
@@ -69,7 +69,7 @@ class SharedKeys:
     guidance: str = key(
         choice("level", *GUIDANCE_LEVELS), "", STUDENTS,
         "`guided`, `goals` or `open`: the "
-        "[level of guidance](#levels-of-guidance)")
+        "[level of guidance](teaching.md#levels-of-guidance)")
     safety_percent: int = key(
         WHOLE_PERCENT, SAFETY_PERCENT, STUDENTS,
         "The share that a lab with safety tests "
@@ -80,7 +80,7 @@ class SharedKeys:
         "Bob`. If it is empty, students work alone.")
     scale: bool = key(
         SWITCH, False, STAFF,
-        "`on` [posts](instructor.md#posting-grades) grades on the platform's "
+        "`on` [posts](posting.md#posting-grades) grades on the platform's "
         "scale")
     missing: Optional[str] = key(
         GRADE, None, STAFF, "The grade to post for no submission")
@@ -129,7 +129,7 @@ class CourseKeys(SharedKeys):
     require_accept: bool = key(
         SWITCH, False, STAFF,
         "With `on`, no file for upload is written until you have resolved all "
-        "warnings and [accepted](instructor.md#accepting-grades) the grades")
+        "warnings and [accepted](posting.md#accepting-grades) the grades")
 
 
 @dataclass(frozen=True)
@@ -141,7 +141,7 @@ class LateKeys:
         "For this many minutes after the deadline, there is no penalty")
     percent_a_day: float = key(
         PERCENT, 0.0, STUDENTS,
-        "The daily [penalty](instructor.md#late-penalties-and-extensions), as "
+        "The daily [penalty](attempts.md#late-penalties-and-extensions), as "
         "a percentage of the points earned")
     most_percent: float = key(PERCENT, 100.0, STUDENTS, "The maximum penalty")
     closed_after_days: float = key(
