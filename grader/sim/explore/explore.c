@@ -109,7 +109,7 @@ static void print_totals(const struct totals *totals)
         printf(" commits=%llu powercuts=%llu",
                (unsigned long long)totals->commits,
                (unsigned long long)totals->cuts);
-    if (trial_is_of_points(totals->plan->kind))
+    if (totals->plan->crashes != NULL)
         printf(" points=%llu",
                (unsigned long long)crashes_count(totals->plan->crashes));
     putchar('\n');
