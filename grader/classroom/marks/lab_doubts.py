@@ -12,6 +12,7 @@ from conclave.course import (discover, frozen_tests, kit, official, own_labs,
                              releases, syllabus)
 from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
+from conclave.course.itinerary import Itinerary
 from conclave.submissions import older
 from conclave.submissions.build import build_word
 
@@ -47,8 +48,8 @@ def before_grading(plan: CourseFile, labs: Sequence[str]) -> List[str]:
         if plan.hidden:
             every = frozen_tests.with_hidden(
                 ROOT, plan.kit, ROOT / "solution" / "hidden", every)
-        graded = older.graded(ROOT, plan.kit, syllabus.apply(
-            plan, every, hidden=bool(plan.hidden)))
+        graded = Itinerary(ROOT, plan, every,
+                           bool(plan.hidden)).graded.values()
     except (GraderError, official.BadOfficial, older.BadKit):
         return []
     return warnings(

@@ -11,17 +11,17 @@ from dataclasses import replace
 from typing import List, Set, Tuple
 
 from conclave.common.failure import GraderError
-from conclave.course import (deadline_steps, discover, frozen_tests,
-                             step_points, syllabus, tasks)
+from conclave.course import discover, step_points, syllabus
 from conclave.course.course_file import Assignment, BadCourse, CourseFile
 from conclave.course.course_keys import LateKeys, keys_of
-from conclave.course.spec import Test
+from conclave.course.itinerary import Itinerary
+from conclave.course.older_tests import BadKit
 
 from ..common.notice import notice
 from ..common.trouble import Trouble
 from . import owner, pending, step_rule, store
 
-_LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
+_ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 def plan_for(results: pathlib.Path, plan: CourseFile
@@ -93,32 +93,20 @@ def _ungraded_parts(graded: store.Graded, plan: CourseFile, section: Assignment
     by ending at a later step."""
     plan = plan.selecting(section)
     graded_kit = step_rule.kit_of(graded)
-    if section.through and not step_points.is_in_kit(graded_kit):
-        plan = replace(plan, kit=graded_kit)  # Its checks gave no points.
+    if section.through and not step_points.pays_for_new_work(graded_kit):
+        plan = replace(plan, kit=graded_kit)  # It paid by another rule.
     digest = syllabus.digest(plan, [section.name])[:8]
     parts = {test["part"] for _, test in graded.tests() if "part" in test}
     if not parts or str(graded.meta.get("options")).endswith(digest):
         return set()
-    try:
-        courses = syllabus.apply(plan,
-                                 frozen_tests.load_all(_LABS.parent, plan.kit))
-    except (BadCourse, GraderError):  # Grading reports these errors.
-        return set()
-    gained: Set[str] = set()
-    for course in courses:
-        if course.lab.name == section.name:
-            gained = (set(course.points()) - parts).union(
-                test.part for test in _of_later_steps(graded, course))
-    return gained - {discover.COURSE_PART}
-
-
-def _of_later_steps(graded: store.Graded, course: discover.Course
-                    ) -> List[Test]:
-    """The tests of the steps after the last one that the results cover."""
-    directory = _LABS / course.lab.folder
+    itinerary = Itinerary(_ROOT, plan)
     names = {test["name"] for _, test in graded.tests()}
-    steps = [tasks.step_of(directory, test) for test in course.tests
-             if discover.test_id(course.lab, test) in names]
-    last = max(filter(None, steps), key=lambda step: step.line, default=None)
-    later = deadline_steps.tests_after(directory, last, course.tests)
-    return [test for test in course.tests if test.name in later]
+    try:
+        if section.name not in itinerary.graded:  # Lab 12 has no steps.
+            return set()
+        gained = set(itinerary.graded[section.name].points()) - parts
+        gained.update(test.part for test
+                      in itinerary.paid_after(section.name, names))
+    except (BadCourse, BadKit, GraderError):  # Grading reports these errors.
+        return set()
+    return gained - {discover.COURSE_PART}

@@ -6,7 +6,8 @@ import pathlib
 from dataclasses import replace
 from typing import List, Optional
 
-from ..course import course_file, discover, frozen_tests, syllabus
+from ..course import course_file, discover
+from ..course.itinerary import Itinerary
 from .mine import with_own_tests
 
 
@@ -16,5 +17,4 @@ def load(root: pathlib.Path,
     course file's. Raises BadOwnTest, BadOfficial and GraderError."""
     plan = course_file.find(root)
     plan = replace(plan, kit=kit or plan.kit)
-    return with_own_tests(
-        root, syllabus.apply(plan, frozen_tests.load_all(root, plan.kit)))
+    return with_own_tests(root, Itinerary(root, plan).runnable)

@@ -18,7 +18,8 @@ import sys
 from typing import Sequence
 
 from ..common.failure import GraderError
-from ..course import course_file, frozen_tests, syllabus
+from ..course import course_file
+from ..course.itinerary import Itinerary
 from ..course.official import BadOfficial
 from ..course.spec import SIM
 from ..engine.verdict import EXIT_GRADER, EXIT_NOT_BUILT, EXIT_USAGE
@@ -33,8 +34,7 @@ DIRECTORY = ROOT / "build" / "debugged-test"  # launch.json names it
 
 def record(what: str) -> str:
     """Fills DIRECTORY, and returns a line that describes the result."""
-    plan = course_file.find(ROOT)
-    courses = syllabus.apply(plan, frozen_tests.load_all(ROOT, plan.kit))
+    courses = Itinerary(ROOT, course_file.find(ROOT)).runnable
     course, seed, stack = names.replayed(
         courses, [], what if ":" in what else f"{what}:1")
     if SIM not in course.tests[0].worlds:

@@ -169,7 +169,8 @@ class LabKeys(SharedKeys):
     through: str = key(
         TEXT, "", STUDENTS,
         "The [last step](#ending-a-lab-at-a-step) to grade, such as "
-        "`replication/8e` (default: the lab's last step)")
+        "`replication/8e`. It makes the steps' checks count too, so even the "
+        "lab's last step gives more points than omitting the key.")
     parts: Tuple[str, ...] = key(
         NAMES, (), STUDENTS,
         "The parts to grade (default: all). The part `course`, with your "

@@ -1,4 +1,5 @@
-"""The itinerary: which steps a course assigns, when, and in which order.
+"""The itinerary: which steps a course assigns, when, in which order, and which
+tests each deadline pays for.
 
 A class goes from deadline to deadline. If its course ends a lab at a step, the
 remaining steps come last, without points. Self-study takes two rounds: first
@@ -67,9 +68,15 @@ class Itinerary:
     # Tests
 
     @functools.cached_property
+    def runnable(self) -> List[Course]:
+        """The labs of `graded`, with the tests that are newer than the
+        course's kit. Those give no points, but a step's check needs them."""
+        return syllabus.apply(self.plan, self._defined, self.hidden)
+
+    @functools.cached_property
     def graded(self) -> Mapping[str, Course]:
         """By lab, the tests of all of its deadlines or of the selected one."""
-        return self._graded_by(self.plan)
+        return self._of_kit(self.runnable)
 
     @functools.cached_property
     def courses(self) -> Mapping[str, Course]:
@@ -80,8 +87,8 @@ class Itinerary:
         for turn in itertools.zip_longest(*map(plan.sections_of, plan.labs)):
             sections = [section for section in turn if section]
             selected = plan.selecting(*sections)
-            graded = self.graded if selected == plan else \
-                self._graded_by(selected)
+            graded = self.graded if selected == plan else self._of_kit(
+                syllabus.apply(selected, self._defined, self.hidden))
             found.update((section.title, graded[section.name])
                          for section in sections if section.name in graded)
         return found
@@ -91,13 +98,43 @@ class Itinerary:
         return frozen_tests.load_all(self.root, self.plan.kit) \
             if self.labs is None else self.labs
 
-    def _graded_by(self, plan: CourseFile) -> Dict[str, Course]:
-        courses = syllabus.apply(plan, self._defined, self.hidden)
-        if plan.kit:
-            kit = OlderTests(self.root, plan.kit)
+    def _of_kit(self, courses: Sequence[Course]) -> Dict[str, Course]:
+        if self.plan.kit:
+            kit = OlderTests(self.root, self.plan.kit)
             courses = [replace(course, tests=tuple(
                 kit.asked(course.lab, course.tests))) for course in courses]
         return {course.lab.name: course for course in courses}
+
+    def paid(self, lab: str) -> List[Test]:
+        """The tests of `graded` that give points."""
+        return [test for test in self.graded[lab].tests if test.points]
+
+    def paid_after(self, lab: str, names: Collection[str]) -> List[Test]:
+        """The tests of paid() that need a later step than all of the named
+        ones, such as "rpc/echo"."""
+        course, directory = self.graded[lab], self.directory(lab)
+        steps = [tasks.step_of(directory, test) for test in course.tests
+                 if discover.test_id(course.lab, test) in names]
+        last = max(filter(None, steps), key=lambda step: step.line,
+                   default=None)
+        later = deadline_steps.tests_after(directory, last, course.tests)
+        return [test for test in self.paid(lab) if test.name in later]
+
+    def graded_range(self, lab: str) -> str:
+        """The steps that give points, such as "up to kv/1b". It is empty
+        unless `through` leaves some out."""
+        section, directory = self.plan.labs.get(lab), self.directory(lab)
+        if not (section and section.through):
+            return ""
+        required = deadline_steps.required(directory)
+        last = max((deadline_steps.last_step(directory, own) or required[-1]
+                    for own in section.in_effect), key=required.index)
+        if syllabus.paying_before(self.plan, section) and not section.earlier:
+            paid = {tasks.step_of(directory, test) for test in self.paid(lab)}
+            first = next((task for task in required if task in paid), last)
+            if first != required[0]:
+                return f"from {first.id} to {last.id}"
+        return "" if last == required[-1] else f"up to {last.id}"
 
     def tests_of(self, task: Task) -> List[Test]:
         """A step's check, with the points that the course gives."""

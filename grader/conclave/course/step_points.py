@@ -1,7 +1,7 @@
 """The points of a section with `through`.
 
 The tests of its steps keep their points, and each check gets one unless it is
-advice. Steps that an earlier deadline assigned give no points again, but their
+advice. Tests that an earlier deadline paid for give no points again, but
 safety tests still decide the share for safety. syllabus.py applies this rule.
 """
 
@@ -15,10 +15,18 @@ from . import tasks
 from .discover import Course
 from .spec import SIM, STEP_POINTS_SINCE, Test, _is_since
 
+NEW_WORK_SINCE = "1.14"
+
 
 def is_in_kit(version: Optional[str]) -> bool:
     """Whether a kit has the rule. None is this kit."""
     return _is_since(version, STEP_POINTS_SINCE)
+
+
+def pays_for_new_work(version: Optional[str]) -> bool:
+    """Whether a kit decides by test what a later deadline pays for. Kit 1.13
+    decided by step."""
+    return _is_since(version, NEW_WORK_SINCE)
 
 
 def with_counted_checks(directory: pathlib.Path, course: Course) -> Course:

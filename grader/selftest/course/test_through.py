@@ -144,6 +144,65 @@ class GeneratedCourses(unittest.TestCase):
                     expected)
 
 
+def any_keys(rng, lab, whole):
+    """A random choice of `through`, `parts`, `drop` and `drop_hidden`."""
+    public = [test for test in whole.tests if not test.hidden]
+    parts = sorted({test.part for test in public})
+    keys = [f"through = {lab}/{rng.choice(labels(lab)[1:])}",
+            "parts = " + " ".join(rng.sample(parts, rng.randint(1, 2))),
+            "drop = " + " ".join(names(rng.sample(public, 4))),
+            "drop_hidden = *"]
+    return "".join(f"{key}\n" for key, chance in zip(keys, (.7, .3, .3, .2))
+                   if rng.random() < chance)
+
+
+class AnyKeys(unittest.TestCase):
+    """The oracle for a deadline is a course that has only its section."""
+
+    def courses(self):
+        for seed in range(600 if IS_FULL else 30):
+            rng = random.Random(seed)
+            lab, whole = rng.choice(list(zip(FOLDERS, LABS)))
+            sections = {
+                f"{lab}.d{day}": f"[lab {lab}.d{day}]\ndue = 2027-02-0{day}\n"
+                + any_keys(rng, lab, whole) for day in (1, 2, 3)}
+            try:
+                alone = {title: graded(plan_of(text), lab)
+                         for title, text in sections.items()}
+            except BadCourse:  # These keys leave no test.
+                continue
+            text = "".join(sections.values())
+            yield whole, text, alone
+
+    def test_each_included_test_pays_there_or_has_paid_before(self):
+        for whole, text, alone in self.courses():
+            lab, plan, before = whole.lab.name, plan_of(text), set()
+            tests = {test.name for test in whole.tests if test.points}
+            for title, single in alone.items():
+                itinerary = Itinerary(ROOT, plan.select([title])[0], [whole],
+                                      True)
+                pays = set(names(itinerary.paid(lab)))
+                included = tests.intersection(paid(single))
+                self.assertLessEqual(included, pays | before, text)
+                self.assertLessEqual(pays, set(paid(single)), text)
+                is_second_attempt = paid(itinerary.graded[lab]) == paid(single)
+                if plan.sections[title].through and not is_second_attempt:
+                    self.assertFalse(pays & before, text)
+                self.assert_range_has_the_points(itinerary, lab)
+                before |= pays
+
+    def assert_range_has_the_points(self, itinerary, lab):
+        note = itinerary.graded_range(lab)
+        ends = [labels(lab).index(label)
+                for label in re.findall(r"/(\w+)", note)]
+        positions = [generated.position_of(lab, test)
+                     for test in itinerary.paid(lab)]
+        if note:
+            self.assertLessEqual(max(positions), ends[-1], note)
+        if len(ends) == 2:
+            self.assertEqual(min(positions), ends[0], note)
+
+
 class SixWeeks(unittest.TestCase):
     def test_it_is_the_first_round_weighted_by_its_hours(self):
         itinerary = Itinerary(ROOT, SIX_WEEKS, LABS, True)
