@@ -134,6 +134,8 @@ class JsonReport(Report):
             explained, plot=measured[0].evidence.plot if measured else "",
             figures="\n".join(f"Result: {test.observed}" for test in measured
                               if test.passed).splitlines(),
+            rechecks=[test.evidence.recheck for test in tests
+                      if test.evidence.recheck and not test.reused],
             passed=_verdicts(lab) if has_verdict else {}, builds=builds,
             tally=tally,
             warnings=[*grade.notes, *grade.warnings] if builds else [],

@@ -13,12 +13,14 @@ from ..course.discover import Course
 from ..course.results import ON_REFERENCE, OWN, TestResult
 from ..course.spec import EXPLORATION, Test
 from ..debug_gdb import Stop
-from ..engine import explore, trial
+from ..engine import _recheck, explore, trial
 from ..engine.single import SingleTest
 from ..reports.report import Report
+from ..submissions.build import build_word
 from ..submissions.submission import Submission
 from ..worlds import replay, sim_script
 from ..worlds.sim_process import Simulator
+from .last_failures import LastFailures
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
@@ -65,7 +67,8 @@ class Debugged:
         built = SingleTest(
             ROOT, list(labs.values()), self.course.lab, self.test,
             submission.folder, self.folder, report, seed=self.seed,
-            stack=stack, kit=kit)
+            stack=stack, kit=kit,
+            memory=LastFailures(ROOT / build_word(), submission.folder).memory)
         report.line(f"running {self.name}, seed {self.seed}")
         print(built.builder.salvage.told(), end="", flush=True)
         self.trial = built.trial
@@ -74,7 +77,8 @@ class Debugged:
     def run(self) -> None:
         """To its verdict, as in a grade."""
         if self.test.kind == EXPLORATION:
-            self.result = explore.run(self.trial)
+            self.result = _recheck.run(self.trial, explore.run)
+            self.seed = self.result.seed
             if self.result.status == GRADER_ERROR:
                 raise GraderError(self.result.observed)
             self.over_us = self.result.evidence.at_us

@@ -2,7 +2,8 @@
 
 Each submission directory has one JSON file under the build directory. A seed
 stays in it until its test passes with that seed, in the same mode. --failed
-runs each test's oldest seed.
+runs each test's oldest seed. A directory next to that file has what
+engine/_recheck.py needs to tell a fix from a lucky pass.
 """
 
 from __future__ import annotations
@@ -49,6 +50,7 @@ class LastFailures:
     def __init__(self, build: pathlib.Path, submission: pathlib.Path):
         name = hashlib.sha256(bytes(submission.resolve())).hexdigest()[:12]
         self._path = build / "last-failures" / f"{name}.json"
+        self.memory = self._path.with_suffix("")
         self.tests = self._load()
 
     def _load(self) -> Dict[str, List[Failed]]:

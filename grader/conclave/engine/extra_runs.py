@@ -49,7 +49,7 @@ def _shortest(failure: TestResult, trial: Trial) -> Optional[TestResult]:
     best, whole_runs = failure, 0
     stride = len(trial.spec.clusters) or 1  # keeps the failure's cluster
     for number in range(1, MAX_SEEDS):
-        other = _with_seed(trial, failure.seed + number * stride)
+        other = trial.with_seed(failure.seed + number * stride)
         result = workers.run(replace(other, brief=True, html=None))
         if _kind(result) == _kind(failure) and \
                 result.evidence.step_count < best.evidence.step_count:
@@ -61,13 +61,8 @@ def _shortest(failure: TestResult, trial: Trial) -> Optional[TestResult]:
             break
     if best is failure:
         return None
-    best = workers.run(_with_seed(trial, best.seed))
+    best = workers.run(trial.with_seed(best.seed))
     return best if _kind(best) == _kind(failure) else None
-
-
-def _with_seed(trial: Trial, seed: int) -> Trial:
-    return replace(trial, seed=seed, seeds=1, replay=trial.replay.replace(
-        f"{trial.name}:{trial.seed}", f"{trial.name}:{seed}"))
 
 
 def _kind(result: TestResult) -> Tuple[object, ...]:

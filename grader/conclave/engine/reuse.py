@@ -59,7 +59,8 @@ class Reuse:
     def find(self, trial: Trial) -> Optional[TestResult]:
         """The result, if the trial has passed before and nothing changed."""
         entry = self.read(_name(trial), self._key(trial))
-        if entry is None:
+        # A replay does not use this cache, but may have failed since the pass.
+        if entry is None or trial.memory and trial.memory.exists():
             return None
         if entry[1] and trial.scripts is not None:
             lab = trial.name.partition("/")[0]

@@ -28,14 +28,16 @@ class SingleTest:
     def __init__(self, root: pathlib.Path, labs: Sequence[Lab], lab: Lab,
                  test: Test, folder: pathlib.Path, scratch: pathlib.Path,
                  report: Report, given: Collection[str] = (), seed: int = 1,
-                 stack: str = OWN, kit: Optional[str] = None):
+                 stack: str = OWN, kit: Optional[str] = None,
+                 memory: Optional[pathlib.Path] = None):
         # As a course's test, it also runs with a kit that did not have it.
         course = Course(lab, (replace(test, from_course=True),))
         self._grading = grading = Grading(Order(
             root=root, all_labs=labs, courses=[course], asked=[lab.name],
             folder=folder, flag="", reference=False, seed=seed, jobs=1,
             replay=True, stack=stack, json=None, junit=None, world=SIM,
-            kit=kit, record_labs=lab.stages[1:]), report, scratch)
+            kit=kit, record_labs=lab.stages[1:], memory=memory),
+            report, scratch)
         self.builder = grading.builder
         self.builder.given = given
         grading.build()

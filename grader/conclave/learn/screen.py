@@ -181,6 +181,8 @@ def result(session: Session) -> List[Line]:
         lines += _problem(outcome, [
             *map(Line, outcome.hint if session.shows_hint(outcome) else ()),
             *changes, *(Line(text, YELLOW) for text in warnings)])
+    if session.outcome and session.outcome.rechecks:
+        lines += [Line(), *map(Line, session.outcome.rechecks)]
     if session.outcome and session.outcome.figures:
         headline, *figures = session.outcome.figures
         lines += [Line(), Line(headline, BOLD),

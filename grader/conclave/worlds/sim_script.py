@@ -57,8 +57,7 @@ def save(path: pathlib.Path, commands: Sequence[str], trace_hash: str,
 def save_schedule(path: pathlib.Path, schedule: Schedule) -> None:
     """Keeps the shrunk schedule of a randomized test's failing seed."""
     try:
-        path.write_text("".join(f"{one.at_us} {one.order}\n"
-                                for one in schedule.actions))
+        path.write_text(schedule.text)
     except OSError:
         path.unlink(missing_ok=True)
 

@@ -34,6 +34,11 @@ class Schedule:
     authors: Tuple[int, ...] = ()  # whose the nodes are, in a mixed cluster
 
     @property
+    def text(self) -> str:
+        """The actions, as the simulator reads them."""
+        return "".join(f"{action.at_us} {action.order}\n" for action in self.actions)
+
+    @property
     def guests(self) -> List[int]:
         """The nodes that are not the first author's."""
         return [node for node, one in enumerate(self.authors, 1) if one]

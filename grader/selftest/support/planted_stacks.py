@@ -70,6 +70,7 @@ def _grade(args, without, pipe):
     output = io.StringIO()
     report = Report(output)
     with mock.patch.object(suspects, "add"), \
+            mock.patch.object(cli, "_remembers_failures", lambda _: False), \
             mock.patch.object(reference, "directory_of", available), \
             mock.patch.object(Grading, "_stacks", return_value=([OWN], "")):
         cli.main(args, report)

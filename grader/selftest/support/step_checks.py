@@ -51,7 +51,9 @@ def _grade(courses: List[discover.Course], args: Sequence[str],
     if limit_s:
         resource.setrlimit(resource.RLIMIT_CPU, (limit_s, limit_s))
     report = _Silent(io.StringIO())
-    with mock.patch.object(discover, "load_all", lambda *_: courses):
+    # One directory holds unrelated versions of the code, so it gets no memory.
+    with mock.patch.object(discover, "load_all", lambda *_: courses), \
+            mock.patch.object(cli, "_remembers_failures", lambda _: False):
         cli.main(args, report)
     assert report.grade is not None and not report.grade.interrupted
     run = report.grade.labs[0].counted
