@@ -118,6 +118,7 @@ def _labels(directory: pathlib.Path) -> Iterator[str]:
     labels = [task.label for task in every]
     sections = list(_matches(directory / tasks.TABLE, r"^\[(.*)\]"))
     for where, found in (*sections,
+                         *_matches(readme, tasks.DECLARED_STEP.pattern),
                          *_matches(directory / tasks.HINTS, r"^## Task (.*)")):
         if found[1] not in labels:
             yield f"{where}: README.md has no step with the label {found[1]}"

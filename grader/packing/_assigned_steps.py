@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import pathlib
 import re
-import textwrap
 from typing import Dict, List, Tuple
 
 from conclave.course import deadline_steps, tasks
 from conclave.course.itinerary import Deadline, Itinerary
 from conclave.course.tasks import Task
 
+from . import _second_page
+from ._second_page import Pages
 from .assignments import literal
 
 # What the first round of each lab builds, under a heading with the lab's name.
@@ -46,9 +47,21 @@ def is_divided(itinerary: Itinerary, lab: str) -> bool:
         or bool(itinerary.unassigned(lab)))
 
 
-def mark_assignment(text: str, itinerary: Itinerary, lab: str) -> str:
+def with_runnable_checks(text: str, itinerary: Itinerary, lab: str) -> str:
+    """If the course removes all of a step's tests, the step's check runs
+    without the course file."""
+    for task in tasks.of_lab(itinerary.directory(lab)):
+        if not itinerary.tests_of(task):
+            command = f"grader/grade {task.id}`"
+            text = text.replace(f"Check: `{command}",
+                                f"Check: `CONCLAVE_COURSE= {command}")
+    return text
+
+
+def mark_assignment(text: str, itinerary: Itinerary, lab: str) -> Pages:
     """Numbers the steps as `make learn` does, and marks each deadline's end.
-    The other steps and questions stay in place, without points."""
+    What follows the last assigned step moves to a second page. An unassigned
+    step before that one stays, because later steps build on it."""
     deadlines = [deadline for deadline in itinerary.deadlines(lab)
                  if deadline.steps]
     headings: Dict[str, str] = {}
@@ -63,11 +76,11 @@ def mark_assignment(text: str, itinerary: Itinerary, lab: str) -> str:
         start = headings.get(found["label"], "Step without points")
         return f"### {start}:{found[0].partition(':')[2]}"
 
-    text = _with_questions(tasks.STEP_HEADING.sub(heading, text),
-                           _questions(itinerary, lab))
+    text, questions = _split_questions(tasks.STEP_HEADING.sub(heading, text),
+                                       _questions(itinerary, lab))
     # A lab of kit 1.7 may have no headings for its steps.
     if not tasks.STEP_HEADING.search(text):
-        return text
+        return Pages(text)
     for deadline, following in zip(deadlines, deadlines[1:]):
         end = _end_of(text, deadline.steps[-1])
         text = (f"{text[:end]}## Due on {following.section.due}\n\nThe steps "
@@ -75,23 +88,37 @@ def mark_assignment(text: str, itinerary: Itinerary, lab: str) -> str:
                 f"adds {work(itinerary, following)}.\n\n{text[end:]}")
     end = _end_of(text, deadlines[-1].steps[-1])
     if "### Step without points:" not in text[end:]:
-        return text
+        return Pages(text)
+    return _two_pages(text, end, questions, itinerary, lab)
+
+
+def _two_pages(text: str, end: int, questions: str, itinerary: Itinerary,
+               lab: str) -> Pages:
+    """`end` is the offset after the last assigned step."""
     title, whole_lab, assigned = _split_opening(text[:end])
-    first_round = _first_round_opening(itinerary, lab)
-    have_checks = ", but each still has its check" \
-        if deadlines[-1].section.through else ""
-    paragraphs = [
-        title, first_round, _summary(itinerary, lab), assigned.rstrip(),
-        "## The end of this lab in your course",
-        "Your course assigns only the steps above. The remaining steps give "
-        f"no points{have_checks}. The other sections still apply, except "
-        "where they describe those steps. A part's points come from those of "
-        "its tests that need only the steps above."]
-    if not first_round:
-        paragraphs += ["This is the opening of the whole lab:",
-                       textwrap.indent(whole_lab, "> ", lambda line: True)]
-    paragraphs.append(_PART_POINTS.sub(r"\1", text[end:]))
-    return "\n\n".join(filter(None, paragraphs))
+    general, steps = _second_page.split_steps(text[end:])
+    moved = [step["label"] for step in tasks.STEP_HEADING.finditer(steps)]
+    first, declared = _second_page.split_declared(
+        f"{assigned.rstrip()}\n\n## The end of this lab in your course\n\n"
+        "Your course assigns only the steps above. "
+        f"[A second page]({tasks.SECOND_PAGE}) has the rest of the lab.\n\n"
+        f"{general}", moved)
+    if not steps.startswith("## "):  # The lab ends within a section.
+        steps = f"## The next steps\n\n{steps}"
+    exception = ", unless they say so" if itinerary.optional_points(lab) \
+        else ""
+    return _second_page.with_links(Pages(
+        _joined(title, _first_round_opening(itinerary, lab),
+                _summary(itinerary, lab), first),
+        _joined(f"{title} (not assigned)",
+                "This page continues the [assignment](README.md). You can do "
+                f"and check its steps, but they give no points{exception}. "
+                "The opening below describes the whole lab.", whole_lab,
+                declared, _PART_POINTS.sub(r"\1", steps), questions)))
+
+
+def _joined(*paragraphs: str) -> str:
+    return "\n\n".join(text.strip() for text in paragraphs if text) + "\n"
 
 
 def _split_opening(text: str) -> Tuple[str, str, str]:
@@ -132,15 +159,19 @@ def _questions(itinerary: Itinerary, lab: str) -> List[int]:
             for number in deadline.questions]
 
 
-def _with_questions(text: str, assigned: List[int]) -> str:
+def _split_questions(text: str, assigned: List[int]) -> Pages:
     """The questions keep their numbers, which the model answers use."""
+    others: List[str] = []
+
     def question(found: re.Match[str]) -> str:
         if int(found[1]) in assigned:
             return found[0]
+        others.append(f"**Question {found[1]}.**{found[0].partition('.')[2]}")
         return f"{found[1]}. (Not assigned in your course.)\n"
 
-    return deadline_steps.QUESTIONS.sub(
+    text = deadline_steps.QUESTIONS.sub(
         lambda section: _QUESTION.sub(question, section[0]), text)
+    return Pages(text, _joined("## More questions", *others) if others else "")
 
 
 def mark_answers(text: str, itinerary: Itinerary, lab: str) -> str:

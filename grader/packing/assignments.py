@@ -6,7 +6,7 @@ import re
 import textwrap
 from typing import Dict
 
-from conclave.course import safety, scoring
+from conclave.course import safety, scoring, tasks
 from conclave.course.discover import HIDDEN_PART, Course
 from conclave.course.maximum import Maximum
 
@@ -74,6 +74,26 @@ def with_points_in_headings(text: str, points: Dict[str, int]) -> str:
     return _PART_HEADING.sub(heading, text)
 
 
+def _with_further_tests(text: str, points: Dict[str, int]) -> str:
+    """Adds a section after the steps for the points of the parts that have no
+    heading, so that the headings add up to the maximum."""
+    shown = {part_named(label) for _, labels in _PART_HEADING.findall(text)
+             for label in labels.split(" and ")}
+    rest = {part: number for part, number in points.items()
+            if number and part not in shown}
+    steps = [step for step in tasks.STEP_HEADING.finditer(text)
+             if not step["optional"]]
+    if not (shown and rest and steps):
+        return text
+    end = f"{text}\n## ".index("\n## ", steps[-1].end())
+    total = sum(rest.values())
+    parts = ", ".join(f"{part}: {number}" for part, number in rest.items())
+    return (f"{text[:end]}\n## Further tests ({total} "
+            f"{'point' if total == 1 else 'points'})\n\nThese tests need no "
+            "work besides the steps above. The grader lists their points by "
+            f"part ({parts}).\n{text[end:]}")
+
+
 def safety_paragraph(course: Course) -> str:
     """The rule of the deduction, after an empty line; "" without one."""
     if not course.lab.safety_percent:
@@ -128,5 +148,5 @@ def with_official_points(text: str, original: Course, graded: Course) -> str:
             return found[0]
         return f"{found[1]} {Maximum.of(graded).text('points')}"
 
-    return _TOTAL.sub(total, _PART_TABLE.sub(
-        table, with_points_in_headings(text, points)))
+    text = _with_further_tests(with_points_in_headings(text, points), points)
+    return _TOTAL.sub(total, _PART_TABLE.sub(table, text))

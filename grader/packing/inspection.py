@@ -21,7 +21,8 @@ from .tracked import Trouble
 
 EDITS = "solution/edited-skeletons"
 _COURSE_TESTS = "course-tests/"
-_LAB_FILE = re.compile(r"lab\.mk|tasks\.ini|(README|hints|answers)\.md|.*\.py")
+_LAB_FILE = re.compile(
+    r"lab\.mk|tasks\.ini|(README|hints|answers|unassigned)\.md|.*\.py")
 _STAFF_NAME = re.compile(
     r"(?<![a-z])(notes?|todo|staff|tas?|instructors?|private|internal|secrets?"
     r"|solutions?|soln|solved|answers?|rubrics?|grades|gradebook|marks|roster"

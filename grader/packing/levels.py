@@ -28,7 +28,7 @@ _MARKED = re.compile(_PASSAGE.replace("(?s:.*?)", r"\n(?s:.*?)") + "\n?|"
                      + _PASSAGE)
 # A block of code, a table row, or a paragraph or list item with its marker.
 _MARKER = r" *(?:[-*]|\d+\.) "
-_BLOCK = re.compile(
+BLOCK = re.compile(
     rf"^ *```(?s:.*?)```\n|^\|.*\n|^(?P<marker>{_MARKER})?"
     rf"(?P<text>.+(?:\n(?!{_MARKER}| *```|\|).+)*)\n", re.MULTILINE)
 _SENTENCE = re.compile(r".+?(?:[.!?]\)?\s+(?=[A-Z`\[(*])|\Z)", re.DOTALL)
@@ -138,4 +138,4 @@ def without_mentions(text: str, names: Sequence[str]) -> str:
                        if not named.search(one)).rstrip()
         return rest and f"{block['marker'] or ''}{rest}\n"
 
-    return _BLOCK.sub(kept, text)
+    return BLOCK.sub(kept, text)

@@ -75,8 +75,8 @@ class Book:
         text = self._read(name)
         if name == HOME:
             return self._home(text)
-        if path.name == HOME:
-            return self._with_help(text, path.parent)
+        if path.name in (HOME, tasks.SECOND_PAGE):
+            return self._with_help(text, path)
         if path.name == tasks.HINTS:
             return text.partition("\n## ")[0] + "".join(
                 f"\n\n## {task.title}{self._help(path.parent, task)}"
@@ -166,11 +166,14 @@ class Book:
             f"\n\n<details{state}><summary>{title}</summary>\n\n{text}\n\n"
             "</details>" for state, title, text in folds if text)
 
-    def _with_help(self, text: str, lab: pathlib.Path) -> str:
+    def _with_help(self, text: str, page: pathlib.Path) -> str:
         """Puts each task's help after its check."""
-        ending = ""
+        lab, ending = page.parent, ""
         for task in reversed(tasks.of_lab(lab)):
-            own = text.split("\n", task.line - 1)[-1]
+            path, line = tasks.place_of(lab / HOME, task)
+            if path != page:
+                continue
+            own = text.split("\n", line - 1)[-1]
             text = text.removesuffix(own)
             check = _CHECK.search(own)
             end = check.end() if check else len(own.partition("\n##")[0])

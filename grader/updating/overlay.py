@@ -186,7 +186,7 @@ class Update:
         content = self._content(name)
         lab = self.stays(name)
         if lab:
-            if name.endswith((".h", "/README.md", "/hints.md")):
+            if name.endswith((".h", "/README.md", "/hints.md", "/unassigned.md")):
                 self._write(name, content, f"labs/{lab}/{TODAY}/"
                                            + name.rpartition("/")[2])
             return

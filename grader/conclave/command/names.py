@@ -97,14 +97,17 @@ def _check(course: Course, label: str) -> List[Tuple[Course, Test]]:
         directory, task, lab.with_checks(course.tests))]
     if not found:
         known = {test.name for test in lab.with_checks(course.tests)}
+        advice = (". If the course file removes the task's tests, run: "
+                  f"CONCLAVE_COURSE= grader/grade {lab.name}/{label}")
         for task in meant:
             for name in sorted(dict(task.tests).keys() - known):
                 raise UsageError(
                     f"task {task.id} has no tests: "
                     f"{tasks.listed_at(directory, task.label, name)} lists "
-                    f"{name}, but this course has no test of that name")
+                    f"{name}, but this course has no test of that name"
+                    f"{advice}")
         raise UsageError(f"task {lab.name}/{label} is not graded, so it has "
-                         "no tests")
+                         f"no tests{'' if meant[0].optional else advice}")
     return found
 
 

@@ -192,4 +192,6 @@ class LabKeys(SharedKeys):
     results: pathlib.Path = key(
         PATH, None, STAFF, "The results directory (default: `NAME-results`)")
     weight: Optional[float] = key(
-        PERCENT, None, STAFF, "The weight in `grader/grade-class --term`")
+        PERCENT, None, STAFF,
+        "The weight in `grader/grade-class --term`. Students see it as a "
+        "share of all weights.")

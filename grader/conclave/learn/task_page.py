@@ -122,9 +122,9 @@ def _links(progress: Progress, step: Step) -> Iterator[Line]:
     # A warm-up has the number 0, and needs no background.
     is_first = [one for one in progress.of_lab(step)
                 if one.task.number][:1] == [step]
-    page = tasks.newest(progress.root / screen.readme(step))
+    page, line = tasks.place_of(progress.root / screen.readme(step), step.task)
     yield Line(
-        f"Assignment: {page.relative_to(progress.root)}:" f"{step.task.line}"
+        f"Assignment: {page.relative_to(progress.root)}:{line}"
         + (" (it begins with this lab's background)" if is_first else ""),
         BOLD if is_first else DIM)
     tour = screen.tour(progress, step)

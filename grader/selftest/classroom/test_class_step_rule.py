@@ -59,6 +59,17 @@ class StepRule(Results):
         self.grade("bob", "1.13")
         self.assertIn("but ada submitted from a package", self.said())
 
+    def test_the_table_for_questions_follows_the_assigned_ones(self):
+        self.grade("ada", "1.14")
+        (self.folder / "students/ada/answers").mkdir()
+        self.write("students/ada/answers/1-rpc.md", "Because\n")
+        table = self.folder / "answers/points.csv"
+        self.write("course.ini", "[lab rpc]\nthrough = rpc/0e\n")
+        self.assertIn("no question is assigned", self.report())
+        self.assertFalse(table.exists())
+        self.said()  # The deadline adds two of seven questions.
+        self.assertIn("Questions (6)", table.read_text())
+
 
 class EarlierSafetyTests(Results):
     def test_an_override_waives_a_safety_test_of_an_earlier_deadline(self):

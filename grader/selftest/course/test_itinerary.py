@@ -108,7 +108,7 @@ class Readers(WithLoadedLabs):
         assigned = [label for section in sections for label in section.steps]
         directory = ROOT / "labs" / FOLDERS[lab]
         page = _assigned_steps.mark_assignment(
-            (directory / "README.md").read_text(), itinerary, lab)
+            (directory / "README.md").read_text(), itinerary, lab).first
         self.assertEqual(
             re.findall(r"(?m)^### Step (\d+) of .*/(\w+)\)$", page),
             [(str(at), label) for at, label in enumerate(assigned, 1)])
@@ -192,7 +192,7 @@ class Readers(WithLoadedLabs):
             page = assignments.with_official_points(
                 _assigned_steps.mark_assignment(
                     (ROOT / "labs/5-kv/README.md").read_text(), itinerary,
-                    "kv"), LABS[-1], itinerary.graded["kv"])
+                    "kv").first, LABS[-1], itinerary.graded["kv"])
             opening = page.partition("\n## ")[0]
             table = "\n".join(re.findall(r"(?m)^\| [A-D] \| \d.*", page))
             self.assertIn(promise, opening)

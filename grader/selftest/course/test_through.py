@@ -124,9 +124,9 @@ class GeneratedCourses(unittest.TestCase):
     def test_the_assignment_numbers_the_steps_of_each_deadline(self):
         for chosen, plan in self.courses():
             for lab, folder in FOLDERS.items():
-                text = _assigned_steps.mark_assignment(
+                text = "".join(_assigned_steps.mark_assignment(
                     (ROOT / "labs" / folder / "README.md").read_text(),
-                    Itinerary(ROOT, plan, LABS, True), lab)
+                    Itinerary(ROOT, plan, LABS, True), lab))
                 ends = [labels(lab).index(deadline.label) + 1
                         for deadline in chosen if deadline.lab == lab]
                 expected = []
@@ -228,7 +228,7 @@ class SixWeeks(unittest.TestCase):
         itinerary = Itinerary(ROOT, SIX_WEEKS, LABS, True)
         directory = ROOT / "labs/5-kv"
         text = _assigned_steps.mark_assignment(
-            (directory / "README.md").read_text(), itinerary, "kv")
+            (directory / "README.md").read_text(), itinerary, "kv").first
         questions = text.partition("\n## Questions\n")[2]
         self.assertEqual(re.findall(r"(?m)^(\d+)\. (?!\(Not)", questions),
                          ["1", "3"])
