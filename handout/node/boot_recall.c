@@ -39,6 +39,12 @@ static int asking;            /* peers that are being asked */
 static bool (*await_prevote)(void); /* what else a candidate needs */
 static void (*watcher)(void);       /* see recall_watch */
 
+/* By id: since when every AppendEntries to a peer has failed. */
+static struct {
+    bool is_silent;
+    uint64_t since_us;
+} contacts[MAX_NODES];
+
 /* Adds what is known now. Committed entries are never taken back, so the later one
  * has the higher index. */
 static void add(struct promise *to, const struct promise *more)
@@ -83,6 +89,8 @@ static void note_append(int peer, struct gap known, struct bytes body,
     bool is_ours = raft.role == LEADER && args.term == answer.term &&
                    args.term == raft.current_term;
     if (is_ours && !answer.success) {
+        if (watcher && gaps[peer].term != args.term)
+            watcher();
         gaps[peer] = (struct gap){args.term, args.prev_log_index};
         if (known.term == args.term && known.prev == args.prev_log_index)
             begin_again(peer);
@@ -98,15 +106,32 @@ static void note_append(int peer, struct gap known, struct bytes body,
     add(&heard[peer], &more);
 }
 
+/* Tells the watcher when a peer answers after an election timeout of silence. */
+static void note_contact(int peer, bool has_answered, uint64_t sent_us)
+{
+    uint64_t long_us = 1000 * (uint64_t)node_config()->election_min_ms;
+
+    if (has_answered && contacts[peer].is_silent && watcher &&
+        node_upcall_us() - contacts[peer].since_us >= long_us)
+        watcher();
+    if (!contacts[peer].is_silent)
+        contacts[peer].since_us = sent_us;
+    contacts[peer].is_silent = !has_answered;
+}
+
 /* Every call that this node makes. */
 static int await_calling(void *arg, struct rpc_chain rest,
                          const struct rpc_call *call, struct buf *reply)
 {
     size_t begin = reply->len;
     struct gap known = gaps[call->peer];
+    uint64_t sent_us = node_upcall_us();
     int outcome = await_next_client(rest, call, reply);
 
-    if (outcome == OK && call->method == METHOD_APPEND_ENTRIES)
+    if (call->method != METHOD_APPEND_ENTRIES)
+        return outcome;
+    note_contact(call->peer, outcome == OK, sent_us);
+    if (outcome == OK)
         note_append(call->peer, known, call->body,
                     bytes_after(buf_span(reply), begin));
     return outcome;
@@ -249,9 +274,9 @@ static int await_serving(void *arg, struct rpc_chain rest,
     return await_next_server(rest, request, reply);
 }
 
-void recall_watch(void (*on_peer_start)(void))
+void recall_watch(void (*on_peer_return)(void))
 {
-    watcher = on_peer_start;
+    watcher = on_peer_return;
 }
 
 void recall_start(void)

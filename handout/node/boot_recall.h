@@ -23,7 +23,8 @@
 /* Called once, after prevote_start and before election_start. */
 void recall_start(void);
 
-/* Has a function called whenever a peer asks, which it does after each start. */
-void recall_watch(void (*on_peer_start)(void));
+/* Has a function called whenever a peer returns: when it asks, which it does after
+ * each start, and when it answers this leader after a long silence or lacks entries. */
+void recall_watch(void (*on_peer_return)(void));
 
 #endif

@@ -85,7 +85,8 @@ async def are_full(c):
 @test("A leader that commits nothing does not blame disks", points=1, nodes=3,
       config=ROOMY)
 async def is_stalled(c):
-    """The leader's entries are dropped, but its PreVotes are answered."""
+    """The leader's entries are dropped, but its PreVotes are answered. Once it
+    commits again, it accepts writes at once."""
     kv = c.kv.client()
     await kv.run("SET", "a", "1")
     for node in set(c.ids) - {kv.found}:
@@ -96,6 +97,14 @@ async def is_stalled(c):
     said = await c.cmd(kv.found, "SET", "a", "3")
     c.check("committed nothing" in str(said) and "disk" not in str(said),
             expected="the observed cause", observed=repr(said))
+
+    stuck = (await c.status(kv.found))["commit"]
+    await c.heal()
+    while (await c.status(kv.found))["commit"] == stuck:
+        await c.sleep(1)
+    said = await c.cmd(kv.found, "SET", "a", "4")
+    c.check(not isinstance(said, RespError), expected="OK",
+            observed=repr(said))
 
 
 class DiskRoom(unittest.TestCase):

@@ -14,18 +14,16 @@ from cluster_bench import Connection
 from command_table import (MAX_ARGUMENT, MAX_ARGUMENTS, MAX_KEY, SCRIPTS,
                            read_table)
 from conclave.common import ports
-from sim_world import BUILD, ROOT, make, real_node
+from large_requests import (LONG_KEYS, MAX_ENTRY, MAX_VALUE, large_reads,
+                            replies)
+from sim_world import BUILD, ROOT, make, reference
 from store_nodes import Nodes, pipeline
 
 SLOW = 5
-MAX_VALUE = 512 << 10
 MAX_PATTERN = 4096
-MAX_ENTRY = (1 << 20) - 32 - 40 - 12  # MAX_COMMAND_BYTES
 OK = ("+", b"OK")
 # Errors of a store that has stopped committing, or has lost its leader.
 STALLED = b"LOST", b"CLUSTERDOWN", b"MOVED"
-LONG_KEYS = [(b"%d" % at).ljust(MAX_KEY, b"k")
-             for at in range(MAX_ARGUMENTS - 1)]
 
 
 def first_store():
@@ -140,13 +138,15 @@ class FirstStore(unittest.TestCase):
                                   (MAX_KEY + 1, 1, b"ERR_CMD_ERR"),
                                   (1, MAX_VALUE + 1, b"ERR_CMD_ERR")):
             with socket.create_connection(address, 60) as client, \
-                    client.makefile("rb") as replies:
+                    client.makefile("rb") as lines:
                 client.sendall(b"set %s 0 %d\r\n%s\r\n"
                                % (b"k" * key, size, bytes(size)) * 3)
                 for _ in range(3):
-                    self.assertTrue(replies.readline().startswith(wanted))
+                    self.assertTrue(lines.readline().startswith(wanted))
             self.assertEqual(self.nodes.ask(1, b"set", b"probe", b"1"), OK)
 
     def test_a_finished_store_reads_more_keys_than_an_entry_holds(self):
-        self.start(real_node())
-        self.assertEqual(self.send([b"exists", *LONG_KEYS]), (":", 0))
+        """It does so while a second client's writes extend the log."""
+        found = replies(reference(lab="kv"), large_reads(), has_writer=True)
+        self.assertEqual([start.split()[0] for start, _ in found.values()],
+                         [b"*%d" % len(LONG_KEYS), b":0", b":0"])

@@ -53,11 +53,41 @@ class Make(unittest.TestCase):
     def touch(self, path):
         path.write_text(path.read_text() + "\n")
 
-    def test_help_comes_first(self):
-        text = self.make()
+    def test_help_lists_the_targets_of_every_user(self):
+        text = self.make("help")
         self.assertEqual(self.status, 0)
         for target in ("grade", "test", "skeletons", "clean", "nodes"):
             self.assertIn(f"  {target} ", text)
+
+    def test_bare_make_fits_a_screen_and_suits_the_tree(self):
+        for marks, wanted, unwanted in (
+                (["solution"], {"demo", "workspace", "course"}, {"learn"}),
+                ([".self-study"], {"learn", "grade"}, {"submission", "hunt"}),
+                (["grader/hunt"], {"learn", "submission", "update", "hunt"},
+                 {"workspace", "course", "test"})):
+            tree = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
+            (tree / "grader").mkdir()
+            for name in (*marks, "Makefile", "handout", "labs", "grader/basics",
+                         "grader/conclave", "grader/packing", "grader/words.mk"):
+                source = ROOT / name if (ROOT / name).exists() else ROOT
+                (tree / name).symlink_to(source)
+            lines = self.make("-C", str(tree)).splitlines()
+            self.assertEqual(self.status, 0, lines)
+            self.assertLess(len(lines), 24)
+            self.assertLessEqual(max(map(len, lines)), 80)
+            shown = {line.split()[1] for line in lines if line[:7] == "  make "}
+            self.assertEqual(shown & (wanted | unwanted), wanted)
+            self.assertIn("make help", lines[-1])
+            for target in shown - {"test"}:  # This tree has no self-tests.
+                self.assertIn(f"\n  {target} ", self.make("-C", str(tree), "help"))
+
+    def test_a_compilers_other_outputs_are_named_after_the_object(self):
+        for compiler in filter(shutil.which, ("gcc", "clang")):
+            self.make("objects-2-election", f"BUILD={self.folder / 'build'}",
+                      f"CC={compiler}", "CFLAGS=-O0 --coverage -gsplit-dwarf")
+            self.assertEqual(
+                sorted(os.listdir(self.folder / "out/obj/2-election")),
+                [f"election.c.{end}" for end in ("d", "dwo", "gcno", "o")])
 
     def test_a_dry_run_runs_nothing(self):
         for target in ("grade", "test-all", "demo", "handout", "bench-rpc"):

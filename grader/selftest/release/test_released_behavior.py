@@ -2,7 +2,8 @@
 except for the corrections that are listed here.
 
 Each store runs in its own kit's simulator, and gets the same generated
-requests at the same virtual times.
+requests at the same virtual times. Requests at the size limits are also sent
+while a second client writes.
 
     make test-all ARGS=released_behavior
     KITS=1.10 SEEDS=100 make test-all ARGS=released_behavior
@@ -15,6 +16,7 @@ import re
 import sys
 import unittest
 
+import large_requests
 from conclave.course.spec import kit_order
 from expiring_commands import (BOUNDARIES, KEYS, STEP_S, ExpiringCommands,
                                longest_ttls)
@@ -50,6 +52,9 @@ CORRECTIONS = (
                "1.0", "1.12", rb"req .* 92233[67]\d+",
                rb"\+OK|:1|-ERR REQ", rb"-ERR invalid expire time", False),
 )
+# Kit 1.13 refused these requests of large_requests while another client wrote.
+REFUSED_UNDER_LOAD = {"1.13": {"oversized mget", "oversized exists",
+                               "oversized touch", "oversized watch"}}
 # Every numeric argument. N is a number, S a TTL in seconds, and M one in ms.
 NUMERIC_FORMS = b"""
 set k v ex S | set k v px M | set k v exat N | set k v pxat N | setex k S v
@@ -197,3 +202,20 @@ class ReleasedBehavior(unittest.TestCase):
                     print(f"kit {kit}: {count:6}  {title}", file=sys.stderr)
                 for entry in corrections_since(kit):
                     self.assertIn(entry.title, seen)
+
+    def test_the_size_limits_are_the_same_while_a_second_client_writes(self):
+        def limit_replies(simulator, has_writer):
+            return large_requests.replies(
+                simulator, large_requests.at_size_limits(), has_writer)
+
+        idle = limit_replies(reference(lab="kv"), False)
+        self.assertEqual(limit_replies(reference(lab="kv"), True), idle)
+        for kit in KITS:
+            with self.subTest(kit=kit):
+                old = limit_replies(released_simulator(kit), True)
+                changed = {title: old[title][0] for title in old
+                           if old[title] != idle[title]}
+                self.assertEqual(set(changed),
+                                 REFUSED_UNDER_LOAD.get(kit, set()), changed)
+                for start in changed.values():
+                    self.assertIn(b"-TOOLARGE", start)

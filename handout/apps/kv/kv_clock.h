@@ -13,8 +13,9 @@
  * A node that has been started knows of the entries on its disk, but not how long
  * ago they were made: for it no time has passed since the last one. So while keys
  * expire and nobody writes, the leader makes an entry for the time every few seconds.
- * With `pre_vote 1`, it also makes one when a peer has started, so that a rolling
- * restart passes the time on.
+ * Nor does a node that catches up know the age of the entries that it has missed. With
+ * `pre_vote 1`, the leader therefore also makes an entry when a peer has started,
+ * lacks entries, or answers again after a long silence.
  * What nobody has measured, because no node ran, does not count: a key may then live
  * longer than it was given.
  *

@@ -1,0 +1,44 @@
+# What `make` prints without a target: the first commands for this tree's user.
+# It must fit a terminal of 24 lines and 80 columns. Included by the Makefile.
+
+overview_heading = printf '\n%s\n' $(call q,$1)
+overview_line = printf '  make %-21s %s\n' $(call q,$1) $(call q,$2)
+
+.PHONY: _overview
+_overview:
+	@echo 'Conclave: distributed systems labs in C, with an autograder'
+ifneq ($(wildcard solution),)
+	@$(call overview_heading,To look around:)
+	@$(call overview_line,demo,run a replicated store that you can break)
+	@$(call overview_line,play,step through Raft in a browser)
+	@$(call overview_line,grade,grade the reference solution)
+	@$(call overview_heading,To do the labs:)
+	@$(call overview_line,workspace,create your own directory; run make learn there)
+	@$(call overview_heading,To teach (start with docs/teaching.md):)
+	@$(call overview_line,course,check course.ini and print its deadlines)
+	@$(call overview_line,release LAB=1,build the students' package up to a lab)
+	@$(call overview_line,check-course,check that the solution gets the course's maximum)
+	@$(call overview_heading,To change the kit:)
+	@$(call overview_line,test,run the quick self-tests)
+else
+	@$(call overview_heading,To do the labs (docs/student.md is the guide):)
+	@$(call overview_line,learn,show your next step and check it on each save)
+	@$(call overview_line,grade,grade every lab that you have started)
+	@$(call overview_line,grade LAB=1,grade one lab)
+ifneq ($(wildcard grader/hunt),)
+	@$(call overview_line,hunt PART=election,run your own tests against numbered nodes)
+endif
+ifeq ($(wildcard .self-study),)
+	@$(call overview_line,submission,check that your code builds and pack it)
+endif
+	@$(call overview_heading,To see your code run:)
+	@$(call overview_line,demo,run a cluster that you can break)
+	@$(call overview_line,play,step through its messages in a browser)
+	@$(call overview_line,debug TEST=LAB/NAME,run one test in gdb)
+	@$(call overview_heading,To maintain this directory:)
+ifeq ($(wildcard .self-study),)
+	@$(call overview_line,update KIT=FILE,install a newer package and keep your work)
+endif
+	@$(call overview_line,clean,remove everything that was built)
+endif
+	@$(call overview_heading,make help lists every target and its variables.)
