@@ -5,6 +5,8 @@ import json
 import os
 import pathlib
 import pty
+import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -148,6 +150,88 @@ class Container(Scratch):
         self.assertCountEqual(values(run, "--volume"), [
             f"{ROOT}:{ROOT}", f"{ada}:{ada}:ro", f"{bob}:{bob}:ro"])
 
+    def test_the_variables_that_the_kit_reads_reach_the_container(self):
+        """These are make's, and those that the manual sets for a command."""
+        names = set(re.findall(
+            r"(?m)^make variable (\w+)$", "".join(
+                path.read_text() for path in ROOT.glob("solution/*/*/words"))))
+        for page in ROOT.glob("docs/*.md"):
+            names.update(re.findall(r"\b([A-Z_]+)=\S+ (?:make |grader/)",
+                                    page.read_text()))
+        names -= {"COURSE", "DATA", "DIR", "PORT"}  # Linux ignores them too.
+        names |= {"STAGE_kv", "NODE_WRAPPER", "CONCLAVE_REUSE", "TERM"}
+        names -= {"CONCLAVE_COURSE", "CONCLAVE_DEMO_BIND"}  # set by the script
+        env = dict.fromkeys(names, str(self.bin / "a b"))
+        self.assertIn("SUBMISSION", env)
+        run = self.calls("grade", PASSWORD="x", TMPDIR="/tmp", **env)[-1]
+        passed = dict(word.split("=", 1) for word in values(run, "--env"))
+        for name in "HOME", "TZ", "CONCLAVE_MAKE", "CONCLAVE_COURSE":
+            del passed[name]
+        self.assertEqual(passed, env)
+
+    def test_a_path_in_the_environment_is_mounted_unless_it_is_replaced(self):
+        ada, bob = self.bin / "ada", self.bin / "bob"
+        ada.mkdir()
+        bob.mkdir()
+        for args, seen in ([], ada), ([f"SUBMISSION={bob}"], bob):
+            run = self.calls("grade", *args, SUBMISSION=str(ada))[-1]
+            self.assertCountEqual(values(run, "--volume"),
+                                  [f"{ROOT}:{ROOT}", f"{seen}:{seen}:ro"])
+
+    def test_options_for_the_hosts_compiler_are_named_and_ignored(self):
+        done = self.container("grade", CFLAGS="-arch arm64")
+        self.assertIn("ignoring CFLAGS", done.stderr)
+        self.assertNotIn("-arch", self.log.read_text().splitlines()[-1])
+
+    def assert_kept(self, run, path):
+        """The innermost volume that holds the path is writable, and is the
+        host's own directory."""
+        volumes = [volume.split(":") for volume in values(run, "--volume")]
+        holding = [volume for volume in volumes
+                   if pathlib.Path(volume[1]) in path.parents]
+        self.assertTrue(holding, (path, run))
+        innermost = max(holding, key=lambda volume: len(volume[1]))
+        self.assertEqual(innermost, [innermost[1]] * 2, (path, run))
+
+    def test_every_documented_output_is_on_the_host(self):
+        options = set(re.findall(
+            r"(?m)^\| `(?:-o, )?(--[a-z-]+) [A-Z]+` \| (?:write|the output)",
+            (ROOT / "docs/cli.md").read_text()))
+        self.assertLessEqual({"--json", "--out"}, options)
+        args, paths = [], []
+        for number, form in enumerate([
+                *(f"{option} {{}}" for option in sorted(options)),
+                "--data={}", "--js {}", "-o{}"]):
+            (self.bin / str(number)).mkdir()
+            paths.append(self.bin / f"{number}/new/results")
+            args += form.format(paths[-1]).split()
+        run = self.calls("grader/grade", *args)[-1]
+        for path in paths:
+            self.assert_kept(run, path)
+
+    def test_an_output_in_args_is_where_the_shell_would_put_it(self):
+        (self.bin / "my results").mkdir()
+        (self.bin / "link").symlink_to("my results")
+        for text in ("--json ~/r.json", "--json ~/'my results'/r.json",
+                     "--html ~/my\\ results/a/b", "> ~/link/log",
+                     f'-x --junit "{self.bin}/my results/r.xml"'):
+            run = self.calls("grade", f"ARGS={text}")[-1]
+            path = pathlib.Path(shlex.split(run[-1])[-1])
+            self.assertEqual(str(path), shlex.split(text)[-1].replace(
+                "~", str(self.bin)))
+            self.assert_kept(run, path)
+            self.assert_kept(run, path.resolve())
+
+    def test_class_grading_can_create_the_courses_results(self):
+        course = self.bin / "course/fall.ini"
+        course.parent.mkdir()
+        course.write_text("[lab 1]\n[lab 2]\nresults = ~/marks/lab2\n")
+        run = self.calls("grader/grade-class", "--lab", "2",
+                         CONCLAVE_COURSE=str(course))[-1]
+        self.assertIn(f"HOME={self.bin}", values(run, "--env"))
+        for path in self.bin / "marks/lab2", course.parent / "rpc-results":
+            self.assert_kept(run, path)
+
     def test_a_default_port_that_is_taken_is_avoided(self):
         run = self.calls("demo", ENGINE_TAKEN="7000")[-1]
         self.assertEqual(run[-1], "PORT=7301")
@@ -172,6 +256,10 @@ class Container(Scratch):
                 (self.call("grader/container"), "Install Docker or Podman"),
                 (self.container(kind="stopped"), "engine does not respond"),
                 (self.container("COURSE=absent.ini"), "does not exist"),
+                (self.container("grader/grade", "--out", "/absent/a"),
+                 "cannot write /absent/a"),
+                (self.container("grade", "ARGS=--json $(HOME)/r.json"),
+                 "Write the path in full"),
                 (self.container("demo", "PORT=x"), "must be a number")):
             self.assertEqual(done.returncode, 2)
             self.assertIn(message, done.stderr)
@@ -203,7 +291,7 @@ class Mac(Scratch):
 
     def test_make_hands_over_its_goals_flags_and_variables(self):
         for words, expected in (
-                ([], ["help"]),
+                ([], ["_overview"]),
                 (["-s", "clean", "grade", f"ARGS={self.VALUE} $$e", "LAB="],
                  ["-s", "clean", "grade", f"ARGS={self.VALUE} $$e", "LAB="])):
             done = self.call("make", *words, cwd=self.kit, **self.env)

@@ -2,6 +2,7 @@
 of JSON in $ENGINE_LOG, and $ENGINE_KIND says which engine it imitates. It
 refuses to publish a range that starts at one of the ports in $ENGINE_TAKEN.
 A command exits with $ENGINE_STATUS. The engine cannot see $ENGINE_UNSHARED.
+Its compiler rejects the option -arch.
 
 With $ENGINE_RUNS, `run` also runs the command, in a new network namespace.
 Like a real engine, it forwards published ports to an address of that namespace
@@ -127,6 +128,8 @@ def main(args):
     elif any(f":{port}" in published for published in values(args, "--publish")
              for port in os.environ.get("ENGINE_TAKEN", "").split()):
         return 125
+    elif args[0] == "run" and args[-3:-1] == ["bash", "-c"]:
+        return int(any("-arch" in value for value in values(args, "--env")))
     elif args[0] == "run" and "sh" in args:
         return check_sharing(args)
     elif args[0] == "run" and os.environ.get("ENGINE_RUNS"):
