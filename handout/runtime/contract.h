@@ -35,6 +35,13 @@
  * overflowed the clock, as a negative delay does. Such a sleep ends at once. */
 bool conclave_sleep_wrapped(void);
 
+/* For the hosts' reports; both are safe in a signal handler, and return NULL
+ * outside of a coroutine. The first is the return address of the call that spawned
+ * the current coroutine. The second names what its waits return if its token has
+ * fired, and is NULL otherwise. */
+void *conclave_spawner(void);
+const char *conclave_fired_reason(void);
+
 /* Does not follow a link that is a small number or is misaligned. */
 static inline bool contract_is_linked(const struct list *head)
 {

@@ -17,8 +17,10 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "bad_call.h"
 #include "call_names.h"
 #include "co.h"
+#include "contract.h"
 #include "trace.h"
 #include "uv_host.h"
 
@@ -131,7 +133,13 @@ static void on_tick(int number)
     }
     say(only_reports ? "slow, or in a loop: " : "endless loop: ");
     say_coroutine();
-    say(" has run for " TEXT(WATCH_LIMIT_S) " s without waiting\n");
+    say(" has run for " TEXT(WATCH_LIMIT_S) " s without waiting");
+    if (conclave_fired_reason() != NULL) {
+        say("; its cancel token has fired, so each wait returns ");
+        say(conclave_fired_reason());
+        say(" at once");
+    }
+    say("\n");
     say_backtrace();
     if (!only_reports)
         _exit(EXIT_ENDLESS);
@@ -143,16 +151,21 @@ static void on_crash(int number, siginfo_t *info, void *context)
     while (i < CRASH_COUNT - 1 && crashes[i].number != number)
         i++;
     bool is_fault = info->si_code > 0; /* by an instruction, not by kill() */
+    ucontext_t *stopped = context;
+    mcontext_t registers = stopped->uc_mcontext;
     trace_flush();
     say("crashed: ");
     say(crashes[i].name);
-    if (is_fault && co_is_guard(info->si_addr))
+    if (bad_call_undo(info, stopped) != NULL)
+        say(": call through an invalid function pointer in ");
+    else if (is_fault && co_is_guard(info->si_addr))
         say(": stack overflow in ");
     else
         say(" in ");
     say_coroutine();
     say("\n");
     say_backtrace();
+    stopped->uc_mcontext = registers;
     /* A fault happens again on return, and then as it did before; so does an
      * abort. What somebody sent has to be sent again. */
     sigaction(number, &crashes[i].old, NULL);

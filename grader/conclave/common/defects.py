@@ -13,6 +13,7 @@ class Defect(str, enum.Enum):
     ABORT = "abort"
     ARRAY_OVERFLOW = "array-overflow"
     ASSERTION = "assertion"
+    BAD_CALL = "bad-call"
     BAD_FREE = "bad-free"
     BAD_POINTER = "bad-pointer"
     COROUTINE_LIMIT = "coroutine-limit"
@@ -60,6 +61,10 @@ _HINTS = {
         "An assertion in the kit states the rule that your code broke, in "
         "this call or an earlier one. In your own code, check where the "
         "values in the condition of the assertion come from.",
+    Defect.BAD_CALL:
+        "The function pointer is NULL or garbage. Check that it was set, and "
+        "that the pointer to its struct is right. A coroutine's arg is the "
+        "last argument of co_spawn, and nothing checks its type.",
     Defect.BAD_FREE:
         "Free each block exactly once, using the pointer that malloc "
         "returned. Check whether two pointers refer to the same block.",

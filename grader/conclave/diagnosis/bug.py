@@ -44,6 +44,7 @@ _KINDS = (
     ("NULL pointer dereference", "NULL pointer dereference",
      Defect.NULL_POINTER),
     ("division by zero", "division by zero", Defect.DIVISION_BY_ZERO),
+    ("call through an invalid function pointer", r"\g<0>", Defect.BAD_CALL),
     ("SIGSEGV|SIGBUS", "access through an invalid pointer",
      Defect.BAD_POINTER),
     ("^leak ", LEAK, Defect.LEAK),
@@ -63,6 +64,8 @@ _LINE_HINTS = (
      "Check that each argument matches its conversion in the format, and that "
      "every pointer on this line is valid. %s needs a pointer to a string."),
 )
+# A coroutine's argument may be the bad pointer.
+_POINTER_DEFECTS = Defect.BAD_CALL, Defect.BAD_POINTER, Defect.NULL_POINTER
 _RECURSION_FRAMES = 5
 _OFFSET = re.compile(r"at offset -?\d+ of a block of \d+ bytes")
 _VARIABLE = re.compile(r"of variable '(?P<name>[^':]*)(?::(?P<line>\d+))?'")
@@ -80,6 +83,7 @@ class Bug:
     test: str = ""       # in which it was found
     origin: Optional[Place] = None  # a better place to start than the stack
     defect: Defect = Defect.NONE
+    spawner: Optional[Place] = None  # of the coroutine in which it happened
 
     @classmethod
     def parse(cls, text: str, sources: Sources) -> "Bug":
@@ -98,7 +102,9 @@ class Bug:
             if label == "declared" and variable and variable["line"]:
                 line = re.sub(r":\d+ ", f":{variable['line']} ", line)
             for place in sources.places(line):
-                if label:
+                if label == "spawned":
+                    bug.spawner = bug.spawner or place
+                elif label:
                     bug.history.setdefault(label, place)
                 elif not bug.stack or place.function != bug.stack[-1].function:
                     # The optimizer splits functions; recursion repeats them.
@@ -125,7 +131,7 @@ class Bug:
     def place(self) -> Optional[Place]:
         """The line to look at first."""
         return self.origin or next(
-            iter([*self.stack, *self.history.values()]), None)
+            iter([*self.stack, *self.history.values()]), self.spawner)
 
     @property
     def title(self) -> str:
@@ -147,6 +153,9 @@ class Bug:
         the quoted code. Lines that are already `shown` are left out."""
         history = [(f"{label} at", place)
                    for label, place in self.history.items()]
+        if self.spawner and (not self.stack
+                             or self.defect in _POINTER_DEFECTS):
+            history.append(("spawned at", self.spawner))
         callers = [("called from", place)
                    for place in self.stack[1:1 + MAX_CALLERS]]
         first = [("at", place) for place in self.stack[:1]]

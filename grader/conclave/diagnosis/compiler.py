@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import os
 import re
-from typing import List, Sequence
+from typing import List, Optional, Sequence
+
+from .sources import Sources
 
 MAX_ERROR_ROWS = 20
 COLUMNS = 100
@@ -58,6 +60,29 @@ def first_that_fit(found: Sequence[Message], most: int, name: str
     return lines
 
 
-def errors(text: str) -> List[str]:
+def errors(text: str, sources: Optional[Sources] = None) -> List[str]:
     """The first errors. Later ones often follow from them."""
-    return first_that_fit(messages(text, "error"), MAX_ERROR_ROWS, "error")
+    found = messages(text, "error")
+    if found and sources:
+        found = _with_cause(found, sources)
+    return first_that_fit(found, MAX_ERROR_ROWS, "error")
+
+
+def _with_cause(found: List[Message], sources: Sources) -> List[Message]:
+    """Adds a note to the first error, if the source shows its cause."""
+    from . import _misplaced  # Code that compiles does not need it.
+    first, *others = found
+    for place in sources.places(first[0])[:1]:
+        source = sources.text(place.path)
+        for path in place.path, *sources.included(place.path):
+            note = _misplaced.unbalanced(sources.text(path))
+            if note:
+                file = first[0].partition(":")[0] + ":"
+                return [[*first[:3], f"{path}:{note.line}: note: {note.text}"],
+                        *(other for other in others
+                          if not other[0].startswith(file))]
+        note = _misplaced.at_error(source, place.line)
+        if note:
+            return [[*first[:3],
+                     f"{place.path}:{note.line}: note: {note.text}"], *others]
+    return found

@@ -36,10 +36,10 @@ def explain(test: TestResult, sources: Sources) -> None:
               if _IS_FRAME.match(line)]
     bug = Bug.parse(" /".join([test.observed, *frames]), sources)
     recurses = bug.detail == RECURSION  # then any line may be the innermost
-    if not recurses and \
-            observed[0][:2] not in [place[:2] for place in bug.stack[:1]]:
+    first = bug.stack[0] if bug.stack else bug.spawner
+    if first is None or not recurses and observed[0][:2] != first[:2]:
         bug.stack = observed[:1]
-    test.location = str(bug.stack[0])
+    test.location = str(bug.place)
     looping = bug.stack if test.verdict.ran_away else []
     loops = stacks.loops(looping, sources)
     test.diagnosis = [*([bug.title] if recurses else []), *loops,

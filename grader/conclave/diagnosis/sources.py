@@ -63,6 +63,15 @@ class Sources:
         return next(content for one, content in self._files.values()
                     if one == path).decode(errors="replace")
 
+    def included(self, path: str) -> List[str]:
+        """The student's files next to a file that this file includes."""
+        directory = os.path.dirname(path)
+        known = {known for known, _ in self._files.values()}
+        names = re.findall(r'#\s*include\s*"([^"]+)"',
+                           c_source.without_comments(self.text(path)))
+        paths = [os.path.join(directory, name) for name in names]
+        return [header for header in paths if header in known]
+
     def local_array(self, place: Place) -> Optional[Place]:
         """The array that looks largest in the function around a line."""
         arrays = self._in_function(place, _ARRAY)

@@ -74,6 +74,8 @@ def in_words(how: str) -> str:
                  and not line.endswith("(node_fatal)")]
         if found:
             places.append(next(filter(_STUDENTS.search, found), found[0]))
+    if not any(map(_STUDENTS.search, places)):
+        places += [line for line in lines if line.startswith("spawned at ")][:1]
     return text + (f" ({'; '.join(places)})" if places else "")
 
 

@@ -257,6 +257,23 @@ static void expand_lab(const struct code *code, const struct marker *marker,
         append(text, size_bytes, " from the kit");
 }
 
+static int count_lab_frames(const struct code *code,
+                            const struct marker *marker)
+{
+    int count = 0;
+
+    for (int i = 0; i < marker->count; i++) {
+        char lines[MAX_ENTRY_BYTES];
+        char *rest = lines;
+        const char *place;
+
+        describe(code, marker->offsets[i], lines);
+        while ((place = strsep(&rest, "\n")) != NULL)
+            count += is_lab_code(place);
+    }
+    return count;
+}
+
 static void expand(const struct code *code, const struct marker *marker,
                    char *text, size_t size_bytes)
 {
@@ -293,6 +310,7 @@ void places_resolve(const struct code *code, char *text, size_t size_bytes)
     struct marker marker;
     const char *at;
     char *copy;
+    int lab_frames = 0; /* of the latest stack */
 
     if (is_deferred || !next_marker(text, &marker))
         return;
@@ -303,9 +321,12 @@ void places_resolve(const struct code *code, char *text, size_t size_bytes)
     text[0] = '\0';
     for (; next_marker(at, &marker); at = marker.end) {
         append(text, size_bytes, "%.*s", (int)(marker.begin - at), at);
+        if (strcmp(marker.label, "stack") == 0)
+            lab_frames = count_lab_frames(code, &marker);
         if (strcmp(marker.label, "lab") == 0)
             expand_lab(code, &marker, text, size_bytes);
-        else
+        else if (strcmp(marker.label, "spawned") != 0 ||
+                 (lab_frames <= 1 && count_lab_frames(code, &marker) > 0))
             expand(code, &marker, text, size_bytes);
     }
     append(text, size_bytes, "%s", at);

@@ -7,6 +7,8 @@
  *
  *     <<stack:1a2b,3c4d>>   one line per frame: "\n    at FILE:LINE (FUNCTION)"
  *     <<freed:1a2b,3c4d>>   the same with a label: "\n   freed at FILE:LINE ..."
+ *     <<spawned:1a2b>>      the same, but only for lab code, and only if the stack
+ *                           before it has at most one frame in lab code
  *     <<line:1a2b,3c4d>>    " at FILE:LINE (FUNCTION)" for the innermost frame
  *                           in lab code, or else the innermost frame
  *     <<lab:1a2b,3c4d>>     the same for every frame in lab code, followed by
