@@ -3,7 +3,7 @@
 `grader/learn --worker` reads [SUBMISSION, ARGUMENTS, COLUMNS] from its input.
 Each line of its output is a string with the grade's progress, or the fields of
 an Outcome. The outcome is sent before the diagnosis, and again after it. The
-debugger's page is then recorded until the process exits.
+debugger's page is then recorded, and the outcome is sent with its values.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import os
 import pathlib
 import signal
 import sys
-from typing import Dict, List, Sequence
+from typing import Any, Dict, List, Sequence
 
 from . import cli
 from .common.failure import GRADER_ERROR, NOT_BUILT, NOT_RUN
@@ -61,8 +61,21 @@ class JsonReport(Report):
         self.grade = grade
         if grade.interrupted:
             raise KeyboardInterrupt
-        print(json.dumps(dataclasses.asdict(self._outcome(grade))),
-              file=self._pipe)
+        self._sent = self._outcome(grade)
+        self._send(self._sent)
+
+    def recorded(self, test: TestResult, page: Dict[str, Any]) -> None:
+        from .stepping import _annotations  # No verdict waits for this.
+        if "debugger" in page:
+            files = _annotations.of_run(cli.ROOT, page["debugger"])
+            labs = sorted(set(map(os.path.dirname, files)))
+            values = {"test": test.name, "files": files, "labs": labs}
+        else:
+            values = {"unrecorded": page["unrecorded"]}
+        self._send(dataclasses.replace(self._sent, values=values))
+
+    def _send(self, outcome: Outcome) -> None:
+        print(json.dumps(dataclasses.asdict(outcome)), file=self._pipe)
 
     def _explained(self, grade: Grade) -> Outcome:
         """The compiler's errors, or one failure with all of its evidence."""

@@ -1,20 +1,25 @@
-"""Lists the checkpoints, shows the changes since one, and restores it."""
+"""Lists the checkpoints, shows the changes since one, and restores it.
+
+After a failed check, the changed lines have their values in the failed run.
+"""
 
 from __future__ import annotations
 
 import contextlib
-from typing import Iterator, List, Optional
+from typing import Iterator, List, Optional, Sequence
 
 from ..command.options import UsageError
 from ..reports.explanation import short_path
+from . import _values
 from .checkpoints import Checkpoint
-from .history import Unfinished
-from .screen import BOLD, CYAN, GREEN, PLAIN, RED, YELLOW, Line
+from .history import Change, Unfinished
+from .screen import BOLD, RED, YELLOW, Line
 from .session import Session
 
 NO_CHECKPOINT = "There is no checkpoint yet. Each \"Done\" makes one."
 _MAX_NAMED = 10
-_STYLES = {"+": GREEN, "-": RED, "@": CYAN}
+_WIDTH = 100
+_START = -1  # in place of a checkpoint's number: the lab's starting files
 
 
 def count(session: Session) -> int:
@@ -28,6 +33,24 @@ def following(session: Session, number: int = 0) -> int:
              in session.history.checkpoints(session.step)] or [0]
     at = order.index(number) + 1 if number in order else 0
     return order[at % len(order)]
+
+
+def opening(session: Session) -> int:
+    """What to show first, or 0. A failed run has values to show even before
+    the first checkpoint."""
+    has_run = session.values or session.failed_step()
+    return following(session) or (_START if has_run else 0)
+
+
+def changed_labs(session: Session, number: int) -> List[str]:
+    """The directories of the labs whose values the page needs."""
+    labs = {session.step.folder}
+    checkpoint = session.history.store.find(number) if number > 0 else None
+    with contextlib.suppress(OSError):
+        if checkpoint:
+            labs.update(change.name.partition("/")[0] for change
+                        in session.history.changes(checkpoint, session.step))
+    return sorted(labs)
 
 
 def why_none(session: Session) -> str:
@@ -45,7 +68,10 @@ def listing(session: Session) -> List[Line]:
                  f'{command} ARGS="--changes N"')]
 
 
-def lines(session: Session, number: int) -> List[Line]:
+def lines(session: Session, number: int, width: int = _WIDTH) -> List[Line]:
+    if number == _START:
+        return [*(Line(problem, YELLOW) for problem in _problems(session)),
+                *_since_start(session, width)]
     try:
         checkpoint = _find(session, number)
         changes = session.history.changes(checkpoint, session.step)
@@ -56,16 +82,33 @@ def lines(session: Session, number: int) -> List[Line]:
     found = [Line(f"Checkpoint {number} of {count(session)}: changes since "
                   f"{checkpoint.title}", BOLD),
              *(Line(problem, YELLOW) for problem in _problems(session))]
+    if changes:
+        return found + _diffs(session, changes, width)
+    found += [Line(), Line(f"{_unchanged(session, checkpoint)}.")]
+    if session.values or session.failed_step():
+        found += [Line(), *_since_start(session, width)]
+    return found
+
+
+def _since_start(session: Session, width: int) -> List[Line]:
+    folder = session.step.folder
+    changes = session.history.changes_since_start(session.step)
+    if not changes:
+        return [Line(f"{folder} is as it was handed out.")]
+    return [Line(f"Your changes to the starting files of {folder}", BOLD),
+            *_diffs(session, changes, width)]
+
+
+def _diffs(session: Session, changes: Sequence[Change], width: int
+           ) -> List[Line]:
+    found = _values.introduction(session)
     for change in changes:
         state = " (new)" if change.old is None else \
             " (deleted)" if change.new is None else ""
         path = short_path(session.progress.submission / change.name)
         found += [Line(), Line(path + state, BOLD), *(
-            [Line(text, _STYLES.get(text[:1], PLAIN))
-             for text in change.diff()]
+            _values.diff(change, session.values, width)
             or [Line("No line differs, except perhaps in its ending.")])]
-    if not changes:
-        found += [Line(), Line(f"{_unchanged(session, checkpoint)}.")]
     return found
 
 

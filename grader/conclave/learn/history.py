@@ -41,8 +41,10 @@ class Change(NamedTuple):
                 if name and old.get(name) != new.get(name)]
 
     def diff(self) -> Iterator[str]:
-        old, new = ((one or b"").decode(errors="replace").splitlines()
-                    for one in (self.old, self.new))
+        """Counts lines as the compiler does, so a form feed ends none."""
+        old, new = ([line.decode(errors="replace")
+                     for line in (content or b"").splitlines()]
+                    for content in (self.old, self.new))
         lines = difflib.unified_diff(old, new, lineterm="")
         return (line for at, line in enumerate(lines) if at >= 2)
 
@@ -204,6 +206,13 @@ class History:
         self._notice_update()
         return self._changes(self.store.read(checkpoint.number),
                              self.scope(checkpoint, step))
+
+    def changes_since_start(self, step: Step) -> List[Change]:
+        """How a step's lab differs from its starting files."""
+        self._notice_update()
+        headers = list(kit.headers(self._root, step.folder))
+        return self._changes({step.folder: SavedLab(False, {}, headers)},
+                             [step.folder])
 
     def _changes(self, labs: Labs, folders: Iterable[str]) -> List[Change]:
         found = []

@@ -12,6 +12,7 @@ from typing import List, Sequence
 
 from basics import lab_names, strays
 
+from .. import stepping
 from ..command import clangd, upload, watch
 from ..command.options import UsageError
 from ..common import archive
@@ -29,7 +30,7 @@ from .interactive import Interactive
 from .progress import Progress
 from .route import Step
 from .screen import Line
-from .session import EXPLAIN, VERIFY, Job, Session
+from .session import EXPLAIN, VALUES, VERIFY, Job, Session
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 _LAST_DONE = object()  # stands for an omitted N
@@ -68,7 +69,8 @@ def parser() -> argparse.ArgumentParser:
         help="print the checkpoints of all labs with their numbers, and exit")
     add("--changes", metavar="N", type=int, nargs="?", const=_LAST_DONE,
         help='print what has changed since the last "Done", or since '
-             "checkpoint N, and exit")
+             "checkpoint N, and exit; after a failed check, the lines have "
+             "their values in the failed run")
     add("--restore", metavar="N", type=int, nargs="?", const=_LAST_DONE,
         help="save your current code as a checkpoint, undo those changes, "
              "and exit")
@@ -297,9 +299,33 @@ def _print_model(session: Session, options: argparse.Namespace) -> None:
                          f"too: {command} ARGS=--use-model=below")])
 
 
+def _record_failure(session: Session, number: int) -> None:
+    """Repeats the check that failed last time, if one did, for its values."""
+    progress = session.progress
+    steps = [session.step] if session.shows_failure else []
+    failed = [step for step in steps + progress.earlier(session.step)
+              if progress.verdict(step).passed is False]
+    if not failed or not stepping.is_enabled():
+        return
+    labs = changes_page.changed_labs(session, number)
+    job = Job(VALUES, failed[:1],
+              [folder for folder in failed[0].stack if folder in labs])
+    files = watch.snapshot(progress.submission)
+    progress.reread()
+    outcome = grade(progress, job.args)
+    if outcome.test and watch.snapshot(progress.submission) == files:
+        session.finish(job, outcome)
+        session.ended(job)
+
+
 def _print_changes(session: Session, options: argparse.Namespace) -> None:
-    number = changes_page.following(session) \
-        if options.changes is _LAST_DONE else options.changes
+    if options.changes is _LAST_DONE:
+        _record_failure(session, changes_page.following(session))
+        number = changes_page.opening(session)
+    else:
+        number = options.changes
+        if session.history.store.find(number):
+            _record_failure(session, number)
     lines = changes_page.lines(session, number)
     if session.history.store.find(number):
         command = session.progress.command
@@ -365,7 +391,10 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
                 progress.verdict(step).passed is False:
             lines.append(Line("If you have already written it, see why it "
                               f"fails: {command} ARGS=--check"))
-        if session.shows_failure and session.history.last_done(step):
+        if session.failed_step() and "unrecorded" not in session.values:
+            lines.append(Line("For your changed lines with their values, run: "
+                              f"{command} ARGS=--changes"))
+        elif session.shows_failure and session.history.last_done(step):
             lines.append(Line(f'For your changes since the last "Done", run: '
                               f'{command} ARGS=--changes'))
     elif offered := choices.offered(session):

@@ -176,6 +176,13 @@ def report_below(session: Session) -> List[Line]:
     return [Line("The report follows the task. Scroll down, or press c.")]
 
 
+def values(session: Session) -> List[Line]:
+    if not session.failed_step() or "unrecorded" in session.values:
+        return []
+    return [Line("Press v to see your changed lines with their values in the "
+                 "failed run.")]
+
+
 def way_on(session: Session) -> List[Line]:
     """What the key n does."""
     broken, following = session.broken(), session.following()

@@ -10,7 +10,8 @@ from __future__ import annotations
 from typing import Dict, List, Optional, Sequence, Set, Tuple
 
 from .check import PREPARE, Check, Outcome
-from .session import EARLIER, EXPLAIN, OWN_TESTS, VERIFY, Job, Session
+from .session import (EARLIER, EXPLAIN, OWN_TESTS, VALUES, VERIFY, Job,
+                      Session)
 
 
 class Scheduler:
@@ -31,7 +32,8 @@ class Scheduler:
     def activity(self) -> str:
         for check, job in reversed(self._running.items()):
             subject = {PREPARE: "While you read", EARLIER: "Earlier steps",
-                       OWN_TESTS: "Your own tests"}.get(job.kind)
+                       OWN_TESTS: "Your own tests",
+                       VALUES: "Recording the values"}.get(job.kind)
             if job.kind == VERIFY and self._session.step not in job.steps:
                 subject = f"Checking other steps ({job.steps[0].lab})"
             elif job.kind == VERIFY:
@@ -50,6 +52,7 @@ class Scheduler:
         for check, job in list(self._running.items()):
             if check.has_ended:
                 self._end(check)
+                session.ended(job)
                 if job.kind == PREPARE:
                     self._prepared.add(job.steps[0].lab)
         wanted = self._wanted()

@@ -11,8 +11,12 @@ from __future__ import annotations
 import contextlib
 import itertools
 import re
-from typing import Dict, List, NamedTuple, Optional, Sequence, Set
+from typing import (Any, Dict, List, Mapping, NamedTuple, Optional, Sequence,
+                    Set)
 
+from basics import lab_names
+
+from .. import stepping
 from ..course import guidance, own_tests
 from . import next_step
 from .check import PREPARE, Outcome
@@ -23,6 +27,7 @@ from .route import Step
 
 EXPLAIN, VERIFY, SCORE = "explain", "verify", "score"
 EARLIER, OWN_TESTS = "earlier", "own tests"
+VALUES = "values"  # repeats a failed check, to record what its lines did
 
 
 class Job(NamedTuple):
@@ -30,6 +35,7 @@ class Job(NamedTuple):
 
     kind: str
     steps: Sequence[Step]
+    recorded: Sequence[str] = ()  # for VALUES, the directories of labs
 
     @property
     def args(self) -> List[str]:
@@ -44,6 +50,9 @@ class Job(NamedTuple):
         names = [f"{lab}/{own_tests.PART}"] if self.kind == OWN_TESTS else \
             [one.id for one in self.steps]
         names += ["--world", "sim"]
+        if self.kind == VALUES:
+            return names + [f"--record-lab={lab_names.name_of(folder)}"
+                            for folder in self.recorded]
         return names + (["--no-memory-checks"] if self.kind != EXPLAIN else [])
 
 
@@ -57,6 +66,9 @@ class Session:
         self.is_outdated = False   # A file was saved after that outcome.
         self.earlier: Optional[Outcome] = None  # of its lab's earlier tasks
         self.own_tests: Optional[Outcome] = None
+        self.values: Mapping[str, Any] = {}  # see Outcome; of the current code
+        self.wants_values: Sequence[str] = ()  # in these labs' directories
+        self._values_tried: List[Job] = []
         self.wants_score = False
         self.score: Optional[Outcome] = None
         self.hints_shown: Dict[str, int] = {}   # by task; see hint_page.py
@@ -148,6 +160,17 @@ class Session:
             found.append(self.outcome)
         return found
 
+    def failed_step(self) -> Optional[Step]:
+        """The step whose failed test the page reports, if its run can be
+        recorded."""
+        if self.is_outdated or not stepping.is_enabled():
+            return None
+        for outcome in self.failures():
+            for step in self.step, *self.blockers():
+                if outcome.test and outcome.passed.get(step.id) is False:
+                    return step
+        return None
+
     def shows_hint(self, outcome: Outcome) -> bool:
         """Whether a failure's report includes the test's hint."""
         level = self.progress.level(self.step)
@@ -222,6 +245,7 @@ class Session:
         self.progress.reread()
         self._scope, self.score, self.is_outdated = (), None, True
         self.earlier = self.own_tests = None
+        self.values, self._values_tried = {}, []
         self._note_work()
         self._was_edited = True
 
@@ -248,6 +272,7 @@ class Session:
             if self._unseen_among([step]):  # Its checkpoint says it was seen.
                 self._worked_on = [step]
             self.outcome = self.earlier = self.score = None
+            self.values, self._values_tried = {}, []
             self.wants_failure = self.wants_report = self._was_edited = False
             self.progress.open(step)
 
@@ -261,6 +286,9 @@ class Session:
             return Job(EXPLAIN if self.shows_failure else VERIFY, [self.step])
         if not self.outcome.passed:
             return None
+        values = self._values_job()
+        if values:
+            return values
         if self.earlier is None and self.blockers():
             return Job(EARLIER, self.blockers()[:1])  # for its report
         stale = self._stale()
@@ -273,6 +301,24 @@ class Session:
         stale = stale or self._beyond()
         return Job(VERIFY, [one for one in stale if one.lab == stale[0].lab]) \
             if stale else None
+
+    def _values_job(self) -> Optional[Job]:
+        """The current task's check records only its own lab, and the checks of
+        earlier tasks record nothing."""
+        step = self.failed_step() if self.wants_values else None
+        if step is None or "unrecorded" in self.values:
+            return None
+        labs = [folder for folder in step.stack if folder in self.wants_values]
+        job = Job(VALUES, [step], labs)
+        is_recorded = self.values and set(labs) <= set(self.values["labs"])
+        return None if is_recorded or job in self._values_tried else job
+
+    def ended(self, job: Job) -> None:
+        """A job has sent all of its outcomes."""
+        if job.kind == VALUES:
+            self._values_tried.append(job)
+            self.values = self.values or {
+                "unrecorded": "the test left no simulated run of your code"}
 
     def _has_own_tests(self) -> bool:
         """A directory that holds only helpers has none."""
@@ -364,6 +410,10 @@ class Session:
 
     def finish(self, job: Job, outcome: Outcome) -> None:
         """Takes the outcome of a job during which no file has changed."""
+        if outcome.values and self.step in job.steps or job.kind == VALUES:
+            self.values = outcome.values or self.values
+        if job.kind == VALUES:
+            return
         if job.kind == SCORE:
             self.score = outcome
             return

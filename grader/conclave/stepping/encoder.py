@@ -48,6 +48,7 @@ class Encoder:
             "functions": [[one.name, one.file, one.line,
                            program.last_line(one)]
                           for one in program.functions],
+            "call_counts": list(self._survey.call_counts()),
             "places": list(self._places.rows),
             "values": list(self._values.rows),
             "variables": list(self._variables.rows),
@@ -141,7 +142,7 @@ class Encoder:
             turns=trail.turns,
             calls=[[one.function.number,
                     one.caller.position if one.caller else -1, one.turn,
-                    int(one.is_resumed)] for one in trail.calls],
+                    int(one.is_resumed), one.number] for one in trail.calls],
             visits=[[one.call, one.line,
                      *(self._value(value, step.number, one.position)
                        for value in one.values)] for one in trail.visits])

@@ -63,6 +63,7 @@ def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
             data["unrecorded"] = \
                 f"the compiler could not add the probes ({error})"
         replace_file(page, timeline.render(data))
+        report.recorded(test, data)
     report.clear()
 
 

@@ -7,7 +7,8 @@ import pathlib
 import re
 import struct
 import tempfile
-from typing import Any, Iterator, List, Mapping, NamedTuple, Optional, Tuple
+from typing import (Any, Dict, Iterator, List, Mapping, NamedTuple, Optional,
+                    Tuple)
 
 from ..worlds.replay import Found, Replay
 from .program import Program
@@ -16,6 +17,7 @@ LIMIT_S = 20.0  # of CPU time, for code that the recorder does not count
 _FILE_BYTES = 256 << 20
 _RECORD = struct.Struct("<cBhIQQQQQ")
 _LINE_STEPS = struct.Struct("<II")
+_CALLS = struct.Struct("<I")
 _HIDDEN = 2**32 - 1  # WRITER_HIDDEN
 CRASHED, RETURNED, STOPPED_NODE = range(3)  # enum step_end
 
@@ -68,11 +70,14 @@ class Recording:
         self._low = functions[0].low if functions else 0
         code_bytes = functions[-1].high - self._low if functions else 0
         with path.open("rb") as file:
-            count, gave_up = _RECORD.unpack(file.read(_RECORD.size))[4:6]
+            count, gave_up, self._max_nodes = _RECORD.unpack(
+                file.read(_RECORD.size))[4:7]
             if gave_up:
                 raise NotRecorded(
                     "the run exceeds the recorder's limit on work or memory")
             self._lines = file.read(code_bytes * _LINE_STEPS.size)
+            self._calls = file.read(
+                len(functions) * 2 * self._max_nodes * _CALLS.size)
             self._data = file.read(count * _RECORD.size)
         kinds = self._data[::_RECORD.size]
         self._starts = [one.start() * _RECORD.size
@@ -97,6 +102,14 @@ class Recording:
         last, following = _LINE_STEPS.unpack_from(
             self._lines, (pc - self._low) * _LINE_STEPS.size)
         return last, following
+
+    def call_counts(self) -> Iterator[Tuple[int, int, int, int]]:
+        """Rows of a function, a node, 1 for its copies, and their calls."""
+        for index, (count,) in enumerate(_CALLS.iter_unpack(self._calls)):
+            if count:
+                function, slot = divmod(index, 2 * self._max_nodes)
+                is_copy, node = divmod(slot, self._max_nodes)
+                yield function, node, is_copy, count
 
     def repeats(self, other: Recording, last: int) -> bool:
         """Whether the nodes did the same in both runs, up to a step."""
@@ -130,8 +143,12 @@ def _run(replay: Replay, node: pathlib.Path, program: Optional[Program],
 
 
 def _watched(program: Program) -> Iterator[Tuple[str, int, int]]:
+    # Each file that includes a header has its own copy of a static function.
+    first: Dict[Tuple[int, int, str], int] = {}
     for function in program.functions:
         yield "f", function.low, function.high
+        yield "c", first.setdefault(
+            (function.file, function.line, function.name), function.number), 0
         for one in function.locals:
             yield ("p", one.offset, 8) if one.is_indirect else \
                 ("p" if one.is_parameter else "l", one.offset, one.size)

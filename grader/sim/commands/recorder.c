@@ -55,6 +55,7 @@ struct recorder recorder;
 
 static struct record *header;
 static struct record *records;
+static uint32_t *calls;
 static struct node *nodes; /* by the host's index; then those of the copy */
 static uint32_t copy;      /* the number of the current step's copy, or 0 */
 static struct variable variables[MAX_VARIABLES];
@@ -305,6 +306,7 @@ static void begin_step(struct host *host, const struct upcall *upcall, int peer,
     recorder.started = node->started;
     recorder.base = node->base;
     recorder.waiters = node->waiters;
+    recorder.calls = &calls[host->id + (copy != 0 ? MAX_NODES : 0)];
 }
 
 void recorder_begin(struct host *host, const struct upcall *upcall, int peer)
@@ -363,8 +365,11 @@ static size_t read_watch(FILE *file, struct function *functions)
 
     while (fscanf(file, " %c %lld %lld", &kind, &a, &b) == 3) {
         if (kind == 'f' && count < MAX_FUNCTIONS) {
-            functions[count++] = (struct function){(uint32_t)a, (uint32_t)b,
-                                                   &locals[local_count], 0};
+            functions[count] = (struct function){
+                (uint32_t)a, (uint32_t)b, &locals[local_count], 0, count};
+            count++;
+        } else if (kind == 'c' && (size_t)a < count) {
+            functions[count - 1].counter = (size_t)a;
         } else if ((kind == 'l' || kind == 'p') && count > 0 &&
                    local_count < MAX_LOCALS) {
             locals[local_count++] = (struct local){(int32_t)a, (uint32_t)b,
@@ -386,9 +391,10 @@ static size_t read_watch(FILE *file, struct function *functions)
     return count;
 }
 
-static bool map_record(const char *path, size_t code_bytes)
+static bool map_record(const char *path, size_t code_bytes, size_t functions)
 {
     size_t size_bytes = (1 + MAX_RECORDS) * sizeof(struct record) +
+                        functions * CALL_COUNTERS * sizeof(*calls) +
                         code_bytes * sizeof(struct line_steps);
     int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     void *file = MAP_FAILED;
@@ -403,7 +409,9 @@ static bool map_record(const char *path, size_t code_bytes)
         return false;
     header = file;
     recorder.lines = (struct line_steps *)(header + 1);
-    records = (struct record *)(recorder.lines + code_bytes);
+    header->c = MAX_NODES;
+    calls = (uint32_t *)(recorder.lines + code_bytes);
+    records = (struct record *)(calls + functions * CALL_COUNTERS);
     return true;
 }
 
@@ -431,5 +439,5 @@ bool recorder_open(const struct code *submission, const char *watch_path,
     recorder.submission = submission;
     nodes = alloc_new(2 * MAX_NODES * sizeof(*nodes));
     after_upcall = end_step;
-    return mirror_open() && map_record(record_path, recorder.code_bytes);
+    return mirror_open() && map_record(record_path, recorder.code_bytes, count);
 }

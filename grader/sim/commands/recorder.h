@@ -9,6 +9,7 @@
  * watch file is a letter and two numbers. Addresses are offsets in the image.
  *
  *     f FROM TO       a function to record, in ascending order
+ *     c NUMBER 0      its calls count as those of an earlier function, from 0
  *     l OFFSET SIZE   a local of that function, relative to its frame pointer
  *     p OFFSET SIZE   the same for a parameter
  *     v ADDRESS SIZE  a static variable of at most 8 bytes
@@ -20,10 +21,11 @@
  *
  * The record is a mapped file, so it survives a node's crash:
  *
- *     | header | struct line_steps for each byte of code | record | record | ...
+ *     | header | struct line_steps for each byte of code | calls | record | ...
  *
  * The header is a record whose `a` counts the records, and whose `b` is 1 if a
- * limit ended the run.
+ * limit ended the run. For each function, `calls` has a uint32_t for each node id
+ * below the header's `c`, and then the same for the nodes' copies.
  */
 #ifndef CONCLAVE_SIM_RECORDER_H
 #define CONCLAVE_SIM_RECORDER_H
@@ -64,7 +66,8 @@ enum record_kind {
     RECORD_WRITE = 'W',    /* b bytes at a are about to be written */
     RECORD_WRITTEN = 'V',  /* and have been */
 
-    /* These have a frame pointer (a), a pc, and the probe's number (e). */
+    /* These have a frame pointer (a), a pc, and the probe's number (e). The
+     * first three have the call's number among those in `calls` (b). */
     RECORD_ACTIVE = 'I', /* a call that began before the recorded probes */
     RECORD_RESUME = 'U', /* a call that has waited; both are outermost first */
     RECORD_ENTER = 'E',

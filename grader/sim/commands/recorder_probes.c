@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "../../rules/table.h"
 #include "../world/memory.h"
 #include "mirror.h"
 #include "muted.h"
@@ -29,6 +30,13 @@
 
 static uint64_t probe_count;
 static uint64_t coroutine_count;
+
+/* The latest call that had a frame pointer, which is the key. */
+struct call {
+    struct row row;
+    uint32_t number; /* among the calls of its function on its node */
+};
+static struct table calls;
 
 /* A probe comes before its write, so a later probe reads the value. */
 static struct {
@@ -146,6 +154,14 @@ static struct record *put_point(enum record_kind kind, void **frame)
                                         .e = recorder.step->c});
 }
 
+/* For ENTER, ACTIVE and RESUME. */
+static void put_call(enum record_kind kind, void **frame)
+{
+    const struct call *call = table_find(&calls, (uintptr_t)frame[0], 0);
+
+    put_point(kind, frame)->b = call != NULL ? call->number : 0;
+}
+
 static void watch_locals(void **frame)
 {
     const struct function *function = caller_of(frame);
@@ -171,7 +187,7 @@ static void put_turn(void **frame, enum record_kind kind)
                                  .c = recorder.base});
     while (count-- > 0) {
         watch_locals(frames[count]);
-        put_point(kind, frames[count]);
+        put_call(kind, frames[count]);
     }
 }
 
@@ -258,6 +274,15 @@ static void end_locals(void **frame, const char *top)
     writers_forget(top - len, len);
 }
 
+static void count_call(void **frame)
+{
+    struct call *call = table_find(&calls, (uintptr_t)frame[0], 0);
+
+    if (call == NULL)
+        call = table_add(&calls, (uintptr_t)frame[0], 0, sizeof(*call));
+    call->number = ++recorder.calls[caller_of(frame)->counter * CALL_COUNTERS];
+}
+
 static void note_line(void **frame)
 {
     struct line_steps *steps =
@@ -276,8 +301,10 @@ static void reach(enum record_kind kind, void **frame,
     count_work(1);
     recorder.step->c++;
     turn.has_run = true;
-    if (kind == RECORD_ENTER)
+    if (kind == RECORD_ENTER) {
         start_locals(frame);
+        count_call(frame);
+    }
     if (kind == RECORD_LINE)
         note_line(frame);
     if (!turn.is_recorded && kind != RECORD_RETURN && should_record())
@@ -288,11 +315,12 @@ static void reach(enum record_kind kind, void **frame,
     if (kind == RECORD_ENTER) {
         mirror_refresh(frame, NULL);
         watch_locals(frame);
-    }
-    if (kind == RECORD_RESULT || kind == RECORD_RETURN)
+        put_call(kind, frame);
+    } else if (kind == RECORD_RESULT || kind == RECORD_RETURN) {
         put_result(kind, frame, registers);
-    else
+    } else {
         put_point(kind, frame);
+    }
 }
 
 /* How many bytes at the start have the same writer. */

@@ -12,6 +12,7 @@
 #define MAX_WAIT_FRAMES 16  /* of lab code, innermost first */
 #define MAX_WAITERS     256 /* of one node; others are not followed */
 #define MAX_NAME_BYTES  24
+#define CALL_COUNTERS   (2 * MAX_NODES) /* of one function; see recorder.h */
 
 struct local {
     int32_t offset; /* from the frame pointer */
@@ -23,6 +24,7 @@ struct function {
     uint32_t from, to;
     const struct local *locals;
     size_t local_count;
+    size_t counter; /* the function that its calls are counted for */
 };
 
 /* A coroutine that has run lab code. */
@@ -45,6 +47,7 @@ extern struct recorder {
     uint64_t skip;          /* probes at its start that are not */
     uintptr_t base;         /* of the node's image */
     struct waiter *waiters; /* of the node: MAX_WAITERS */
+    uint32_t *calls;        /* the node's counter of the first function */
 
     const struct code *submission;  /* nodes with other code are left out */
     uint32_t code_from, code_bytes; /* the functions lie in this range */

@@ -12,7 +12,8 @@ import { DATA } from "../timeline.js";
  * @typedef {{name: string, file: File, first: number, last: number}} Fn
  * @typedef {{fn: Fn, line: number}} Place
  * @typedef {[coroutine: number, name: string, previousStep: number]} Turn
- * @typedef {[fn: number, callerPosition: number, turn: number, isResumed: number]} Call
+ * @typedef {[fn: number, callerPosition: number, turn: number, isResumed: number,
+ *   number: number]} Call
  * @typedef {[call: number, line: number, ...values: number[]]} Visit
  *   One execution of a line.
  * @typedef {number[]} Writer
