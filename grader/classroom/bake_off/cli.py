@@ -23,9 +23,9 @@ import time
 from dataclasses import replace
 from typing import Dict, FrozenSet, List, Optional, Sequence, Tuple
 
-from basics import lab_names
 from conclave.common.cpus import usable_cpus
 from conclave.common.failure import GraderError
+from conclave.course._deadline_names import lab_argument
 from conclave.engine import explore
 from conclave.engine.trial import Trial
 from conclave.reports.report import Report
@@ -67,7 +67,7 @@ def parser() -> argparse.ArgumentParser:
     add = found.add_argument
     add("submissions", type=pathlib.Path, metavar="SUBMISSIONS",
         help="the submissions, in any form that grader/grade-class accepts")
-    add("--lab", required=True, type=lab_names.canonical,
+    add("--lab", required=True, type=lab_argument,
         help="the lab whose node is tested, together with its earlier labs")
     add("--out", metavar="DIR", type=pathlib.Path,
         help="write index.html and matrix.json here; in a results directory, "

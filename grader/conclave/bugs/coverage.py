@@ -25,6 +25,7 @@ from ..command.options import UsageError
 from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
 from ..course import discover
+from ..course._deadline_names import lab_argument
 from ..course.discover import Course
 from ..course.spec import HUNTING, SIM
 from ..engine import workers
@@ -166,7 +167,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="make coverage ARGS=", description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("names", nargs="*", metavar="NAME",
+    parser.add_argument("names", nargs="*", metavar="NAME", type=lab_argument,
                         help="labs, parts or tests (default: all labs)")
     parser.add_argument("--quick", action="store_true",
                         help="stop a lab as soon as every statement has run "

@@ -29,6 +29,7 @@ from ..command.options import UsageError
 from ..common.cpus import usable_cpus
 from ..common.failure import PASSED, GraderError
 from ..course import discover
+from ..course._deadline_names import lab_argument
 from ..course.discover import Course
 from ..course.official import with_hidden
 from ..course.results import ON_REFERENCE, TestResult, replace_file
@@ -173,7 +174,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="make soak ARGS=", description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("names", nargs="*", metavar="NAME",
+    parser.add_argument("names", nargs="*", metavar="NAME", type=lab_argument,
                         help="labs, parts or tests (default: all labs)")
     parser.add_argument("--secrets", type=int, default=3, metavar="N",
                         help="for the reference solution (default: 3)")

@@ -8,6 +8,8 @@ from typing import List, Mapping, NamedTuple, Sequence
 
 from basics import lab_names
 
+from ..course import _deadline_names
+from ..course.course_file import BadCourse
 from ..course.spec import Lab
 from ..submissions import begun, reference
 from ..submissions.submission import BadSubmission, Submission
@@ -25,7 +27,10 @@ def parse(
     """The labs that REFERENCE names. Raises BadSubmission."""
     names = []
     for word in text.replace(",", " ").split():
-        name = lab_names.canonical(word)
+        try:
+            name = lab_names.canonical(_deadline_names.split(word)[1])
+        except BadCourse as error:
+            raise BadSubmission(f"REFERENCE: {error}") from None
         if name not in lab.stages:
             raise BadSubmission(
                 f"REFERENCE names '{word}', which is not a lab of this demo; "

@@ -8,11 +8,10 @@ import sys
 import tempfile
 from typing import List, Optional, Sequence
 
-from basics import lab_names
-
 from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
 from ..course import discover
+from ..course._deadline_names import lab_argument
 from ..course.spec import SIM
 from ..reports.report import Report
 from ..submissions.build import Builder
@@ -39,7 +38,7 @@ def _parser(names: Sequence[str]) -> argparse.ArgumentParser:
                     "and buggy nodes.",
         formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("part", choices=names, type=lab_names.canonical,
+    add("part", choices=names, type=lab_argument,
         help="the part to run; its hunts are in labs/12-hunt/PART.py")
     add("hunts", nargs="*", metavar="HUNT", help="run only these hunts")
     add("--show", metavar="HUNT:NODE", help="show one run: its steps, its "

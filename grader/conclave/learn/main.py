@@ -17,7 +17,7 @@ from ..command import clangd, upload, watch
 from ..command.options import UsageError
 from ..common import archive
 from ..common.failure import GraderError
-from ..course import course_file, guidance, retired_steps
+from ..course import _deadline_names, course_file, guidance, retired_steps
 from ..course.official import BadOfficial
 from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable, short_path
@@ -141,6 +141,7 @@ def _without_steps(name: str) -> List[Line]:
     """Leads to the hunt's assignment, if `name` names that lab. Raises
     UsageError if the package lacks it."""
     folders = [*lab_names.folders_in(ROOT / "labs"), hunts.FOLDER]
+    _, name = _deadline_names.split(name)
     if lab_names.split(name, folders)[0] != hunts.FOLDER:
         return []
     assignment = ROOT / "labs" / hunts.FOLDER / "README.md"
@@ -161,6 +162,7 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
     folders = sorted((path.parent.name for path
                       in strays.glob(ROOT, "labs/*/lab.mk")),
                      key=lambda one: (one.find("-"), one))
+    deadline, name = _deadline_names.split(name)
     if upload.is_upload(submission):
         submission = upload.unpack(submission, [name])
     if not any((submission / one).is_dir() for one in folders):
@@ -192,6 +194,8 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
                 + ", ".join(one.task.label for one in in_lab))
         scope = [step for step in progress.add_optional(optional)
                  if step.id == optional.id] or [optional]
+    if deadline:
+        scope = [step for step in scope if step.deadline == deadline] or scope
     is_review = archive.is_untrusted(submission) or \
         is_staff and submission != ROOT / "labs"
     if is_review and not name:

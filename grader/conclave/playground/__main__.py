@@ -17,6 +17,7 @@ from basics.lab_names import name_of
 
 from ..common import browser
 from ..common.failure import GraderError
+from ..course._deadline_names import lab_argument
 from ..demo import bind
 from ..demo.web import Route, Web
 from ..engine.verdict import EXIT_INTERRUPTED, EXIT_USAGE
@@ -24,6 +25,7 @@ from ..puzzles import catalog
 from ..puzzles.search import Unavailable
 from ..reports.report import Report
 from ..scenarios import labs, syntax
+from ..submissions import _ungraded_work
 from ..submissions.build import NotBuilt
 from ..submissions.submission import BadSubmission
 from . import puzzles, tours
@@ -37,7 +39,8 @@ _POLL_S = 0.3
 
 def _options(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="make play")
-    parser.add_argument("--lab", help=", ".join(labs.names()))
+    parser.add_argument("--lab", type=lab_argument,
+                        help=", ".join(labs.names()))
     parser.add_argument("--nodes", type=int, default=3,
                         choices=range(1, syntax.MAX_NODES + 1))
     source = parser.add_mutually_exclusive_group()
@@ -156,6 +159,8 @@ def main(arguments: Sequence[str]) -> int:
                 puzzles.print_changes(session.runner, options.find)
                 return 0
             page = _first_page(options, session)
+            for note in _ungraded_work.before_run(ROOT, options.submission):
+                report.line(note)
             asyncio.run(_serve(session, page, options.port, worker, report))
     except Unavailable as error:
         report.clear()

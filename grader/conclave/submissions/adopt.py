@@ -16,6 +16,7 @@ from basics import atomic, lab_names, sources
 from basics.manifest import TODAY
 
 from ..course import course_file, kit
+from ..course._deadline_names import lab_argument
 from . import begun
 from .reference import HANDED_OUT, is_supplied
 
@@ -147,7 +148,7 @@ def _copy(root: pathlib.Path, folder: str, new: Mapping[str, bytes]
 
 def main(args: Optional[List[str]] = None) -> int:
     parser = argparse.ArgumentParser(prog="make adopt")
-    parser.add_argument("lab", nargs="?", default="")
+    parser.add_argument("lab", nargs="?", default="", type=lab_argument)
     parser.add_argument("--replace", action="store_true",
                         help="also replace the work in that lab; it is saved")
     options = parser.parse_args(args)

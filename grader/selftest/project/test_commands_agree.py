@@ -1,24 +1,32 @@
 """All commands agree on a lab's names, on whether it is started, and on ~."""
 
 import codecs
+import contextlib
+import io
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 import tiny_workspace
+from authoring import __main__ as authoring
 from classroom import options as class_options
 from classroom.bake_off import cli as bake_off
 from conclave import debug
-from conclave.command import names
+from conclave.bugs import coverage, soak
+from conclave.command import names, options
 from conclave.course import course_file, discover
 from conclave.demo import __main__ as demo
 from conclave.learn import main as learn
 from conclave.learn.code import LabCode
+from conclave.playground import __main__ as play
 from conclave.scenarios import labs
-from conclave.submissions import begun
+from conclave.submissions import _ungraded_work, begun
 from conclave.submissions.submission import Submission
+from packing import __main__ as packing
 from paths import ROOT
 from update import Update
 
@@ -42,6 +50,71 @@ class Agreement(unittest.TestCase):
                 demo._parser().parse_args(option).lab,
                 os.path.dirname(debug._parser().parse_args([test]).what),
                 labs.named(name)], ["kv"] * 7, name)
+
+    def use_deadlines(self):
+        path = self.top / "course.ini"
+        path.write_text("[course]\nzone = UTC\n"
+                        "[lab kv.early]\ndue = 2099-01-01\nthrough = kv/1b\n"
+                        "[lab kv.late]\ndue = 2099-02-01\n")
+        patch = mock.patch.dict(os.environ, CONCLAVE_COURSE=str(path))
+        patch.start()
+        self.addCleanup(patch.stop)
+
+    def test_a_deadlines_name_stands_for_its_lab(self):
+        self.use_deadlines()
+        for name in "kv.early", "5.Early":
+            option, test = ["--lab", name], f"{name}/reads:1"
+            grade = options.parse([name, "--replay", test])
+            self.assertEqual(set(grade.deadline), {"kv.early"})
+            self.assertEqual([
+                *grade.labs, os.path.dirname(grade.replay),
+                bake_off.parser().parse_args(["class", *option]).lab,
+                os.path.dirname(debug._parser().parse_args([test]).what),
+                play._options(option).lab, *soak._parse([name]).names,
+                *coverage._parse([name]).names,
+                authoring._without_deadline(["check", name])[1]], ["kv"] * 8)
+        for name in "kv.zip", "rpc.c", "labs/5-kv/kv.h":
+            self.assertEqual(options.parse([name]).labs, [name])
+        with self.assertRaisesRegex(course_file.BadCourse, "early, kv.late"):
+            options.parse(["kv.soon"])
+
+    def test_learn_opens_the_steps_of_a_deadline(self):
+        self.use_deadlines()
+        for name in "kv.early", "kv.late":
+            session = learn.start(ROOT / "labs", name)
+            self.assertEqual(session.step.deadline, name)
+
+    def test_a_command_for_whole_labs_prints_the_right_one(self):
+        self.use_deadlines()
+        (self.top / "secret").write_text("a secret that is long enough" * 2)
+        for main, args in (
+                (packing.main, ["reference", "kv.early"]),
+                (packing.main, ["seeds", f"--secret={self.top}/secret",
+                                "--labs", "kv.early"]),
+                (authoring.main, ["mutants", "kv.early"])):
+            with contextlib.redirect_stderr(io.StringIO()) as errors:
+                self.assertEqual(main(args), 2)
+            self.assertRegex(errors.getvalue(),
+                             rf"run: make {args[0]} LAB=kv\s")
+
+    def test_a_run_of_the_reference_names_the_edits_that_it_leaves_out(self):
+        kit = self.top.resolve()
+        shutil.copytree(ROOT / "labs", kit / "labs",
+                        ignore=shutil.ignore_patterns("tests"))
+
+        def notes(submission, names=(), stages=("rpc", "election")):
+            return [*_ungraded_work.after_score(kit, kit / submission, names,
+                                                stages),
+                    *_ungraded_work.before_run(kit, kit / submission)]
+
+        self.assertEqual(notes("solution"), [])
+        (kit / "labs/2-election/election.c").write_text("this is not C")
+        self.assertEqual(notes("labs"), [])
+        score, run = notes("solution", ["election/1"])
+        self.assertRegex(score, "labs/2-election.*: grader/grade election/1$")
+        self.assertRegex(run, "labs/2-election.*SUBMISSION=labs")
+        self.assertRegex(notes("solution", ["1"], ["rpc"])[0],
+                         "grade election$")
 
     def test_learn_leads_to_the_assignment_of_the_hunt(self):
         for name in "12", "lab12", "hunt", "12-hunt":
