@@ -11,6 +11,8 @@ import subprocess
 import tempfile
 from typing import List, Tuple
 
+from conclave.reports.bundle import bundle
+
 from .archive import Entry, Files, tar_gz_bytes, write_folder
 from .files import TEMPLATES
 from .site_pages import Book
@@ -62,8 +64,8 @@ def build(package: Files, name: str) -> Tuple[Files, List[str]]:
                      top / "package")
         book = Book(top / "package", download)
         write_folder(book.sources, top / "src")
-        for addition in "site.css", "site.js":
-            shutil.copy(TEMPLATES / addition, top)
+        shutil.copy(TEMPLATES / "site.css", top)
+        (top / "site.js").write_text(bundle(TEMPLATES / "site.js"), "utf-8")
         (top / "book.toml").write_text(_SETTINGS.format(
             title=json.dumps(book.title, ensure_ascii=False)), "utf-8")
         done = subprocess.run(

@@ -34,6 +34,7 @@ class Breaker:
             "disk": self._disk,
             "damage": self._damage,
             "partition": self._partition,
+            "isolate": self._isolate,
             "cut": self._cut,
             "slow": self._slow,
             "withhold": self._withhold,
@@ -150,6 +151,14 @@ class Breaker:
             if named.count(node) > 1:
                 raise Refused(f"node {node} cannot be on two sides")
         sides += [[node] for node in self._cluster.ids if node not in named]
+        await self._separate(sides)
+
+    async def _isolate(self, words: List[str]) -> None:
+        nodes = self.nodes(words, "usage: `isolate 2` cuts node 2 off from all others")
+        others = [node for node in self._cluster.ids if node not in nodes]
+        await self._separate([*([node] for node in nodes), others])
+
+    async def _separate(self, sides: List[List[int]]) -> None:
         sides = [side for side in sides if side]
         await self._cluster.order("partition", *set_words(sides))
         self._say("the network is partitioned: "

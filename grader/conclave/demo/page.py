@@ -21,9 +21,11 @@ def live_page(title: str) -> str:
     parts = {
         "TITLE": html.escape(title),
         "STYLE": _part("common.css")
+        + _part("access.css")
         + picture.stylesheet()
         + _part("live.css"),
-        "SCRIPT": bundle(_PARTS / "redraw.js")
+        "SCRIPT": bundle(_PARTS / "access.js")
+        + bundle(_PARTS / "redraw.js")
         + timeline.script("legend.js", "cluster.js", "facts.js", "live.js"),
     }
     return re.sub(

@@ -49,7 +49,7 @@ class Pictures:
         began_us: int,
         is_busy: bool,
     ) -> Dict[str, str]:
-        """SVG elements, by the name of their tab. The nodes have been asked
+        """The pictures, by the name of their tab. The nodes have been asked
         since `began_us`. `is_busy` says that the cluster is under load."""
         self._messages = self._traffic.messages(began_us, self._sight.now_us())
         self._is_busy = is_busy
@@ -207,6 +207,7 @@ class Pictures:
             syncs=None,
             indexes=(),
             commit=tail.get("commit", 0),
+            applied=health.applied if health.is_stalled else None,
             base=tail.get("snapshot", 0),
             log=[(index, index, term) for index, term, _ in entries],
             commands=[_cell_text(text) for _, _, text in entries],
@@ -344,7 +345,7 @@ def _log_notes(scene: Scene, nodes: Sequence[NodeView]) -> List[str]:
     ]
     notes = [f"Last applied: {', '.join(stalled)}."] if stalled else []
     if any(node["role"] in ("down", "paused", "silent") for node in nodes):
-        notes.append("Faded: as last seen.")
+        notes.append("Gray: as last seen.")
     if any(node["ineffective"] for node in nodes):
         notes.append("Struck out: it changed no key.")
     snapshots = [

@@ -14,7 +14,7 @@ import textwrap
 from html import escape
 from typing import Dict, Iterator, List, Sequence, Tuple
 
-from . import tables
+from . import _text_form, tables
 from .shapes import Box, button, path, svg, text
 from .view import MessageView, NodeView, View
 
@@ -48,13 +48,17 @@ def _height(view: View) -> int:
 
 
 def draw(view: View) -> str:
-    """One SVG element or two, which the page arranges to fit."""
-    ring = svg(_WIDTH, _height(view), 'class="ring"', _ring(view)) \
-        if len(view["nodes"]) <= MAX_RING_NODES else ""
-    if not view["has_tables"]:
-        return ring
-    height, parts = tables.draw(view)
-    return ring + svg(tables.WIDTH, height, 'class="tables"', parts)
+    """One SVG element or two, which the page arranges to fit, and then the
+    text form. A screen reader gets that text instead of the tables."""
+    drawn = ""
+    if len(view["nodes"]) <= MAX_RING_NODES:
+        drawn = svg(_WIDTH, _height(view), 'class="ring" role="group" '
+                    'aria-label="Nodes and messages"', _ring(view))
+    if view["has_tables"]:
+        height, parts = tables.draw(view)
+        drawn += svg(tables.WIDTH, height,
+                     'class="tables" aria-hidden="true"', parts)
+    return drawn + _text_form.markup(view)
 
 
 def figure(view: View, paragraphs: Sequence[str], css: str) -> str:

@@ -17,6 +17,7 @@ class _NodeOptions(TypedDict, total=False):
     badge: str                    # a fault, below the box
     countdown_us: Sequence[int]   # when its moving bar is full, and empty
     shards: Sequence[ShardView]
+    applied: Optional[int]        # its last applied index, if it is stuck
     ineffective: Sequence[int]    # the indexes of writes that changed no key
 
 

@@ -29,7 +29,8 @@ def _picture_style() -> str:
 
 def html(data: Dict[str, Any]) -> str:
     """`data` is a `Setup` of page/api.js."""
-    parts = {"STYLE": _picture_style() + _part("play.css"),
+    parts = {"STYLE": _picture_style() + _part("../../reports/page/access.css")
+             + _part("play.css"),
              "SCRIPT": bundle(_PAGE / "main.js"), "DATA": embed(data)}
     return re.sub(r"@(STYLE|SCRIPT|DATA)@", lambda found: parts[found[1]],
                   _part("play.html"))

@@ -1,5 +1,16 @@
 /** Makes mdBook's theme usable with a keyboard and a screen reader. */
 
+import { hasShortcuts, shortcutSwitch } from "../../conclave/reports/page/access.js";
+
+// The theme's shortcuts open the search and the help, and turn the pages.
+document.querySelector("main")?.after(shortcutSwitch);
+window.addEventListener("keydown", (event) => {
+  const isShortcut = ["s", "S", "/", "?", "ArrowLeft", "ArrowRight"].includes(event.key);
+  const scrolls = event.key.startsWith("Arrow")
+    && /** @type {Element} */ (event.target).matches("pre code, .table-wrapper");
+  if (scrolls || isShortcut && !hasShortcuts()) event.stopPropagation();
+}, true);
+
 const toggle = document.getElementById("mdbook-sidebar-toggle");
 if (toggle) {
   // The theme's toggle is a label, which takes no focus and no ARIA state.

@@ -2,6 +2,7 @@
 
 import zipfile
 
+import access
 from browser import Browser
 from class_results import Results, one_lab, one_test
 from classroom.results import for_student
@@ -25,15 +26,21 @@ class Page(Results):
         with Browser() as browser:
             browser.open((self.folder / "index.html").as_uri())
             browser.until('document.querySelector("output")?.textContent')
+            access.tab_to(browser, "#students th.n button")
             for wanted in (["Bo Alder", "Jörg Müller", "Zoe Yew", "Ada Pine"],
                            ["Zoe Yew", "Jörg Müller", "Bo Alder", "Ada Pine"]):
-                browser.run('document.querySelector("#students th.n").click()')
+                access.press(browser, " ")
                 self.assertEqual(browser.run(NAMES), wanted)
             for text, wanted in (("muller, jorg", ["Jörg Müller"]),
                                  ("ZZ@x", ["Zoe Yew"]), ("nobody", []),
                                  ("pending", ["Ada Pine"])):
                 browser.run(SEARCH.format(text))
                 self.assertEqual(browser.run(NAMES), wanted, text)
+            self.assertIn("Final grade: 1 with 20 to under 30 %, 1 with 90 to "
+                          "under 100 %, 1 with 100 %", access.spoken(browser))
+            self.assertEqual(access.low_contrast(browser), [])
+            self.assertEqual(access.zoom_faults(browser, 1366, 768), [])
+            self.assertEqual(access.axe_violations(browser), [])
 
     def test_packed_timelines_share_a_script_that_still_runs(self):
         frame = (ROOT / "grader/conclave/reports/page/timeline.html"

@@ -14,6 +14,7 @@ import threading
 import unittest
 import urllib.parse
 
+import access
 from browser import Browser
 from conclave.demo.web import Web, is_loopback
 from demo_driver import LIMIT_S, Demo
@@ -164,6 +165,37 @@ class Page(unittest.TestCase):
 
         self.demo.type("load 1")
         self.browser.until("tab === 'Chart'")
+
+    def test_it_works_by_keyboard_and_zoomed(self):
+        page, first = self.browser, self.leader()
+        access.tab_to(page, f'.node[data-key="{first}"]')
+        access.press(page, " ")
+        access.tab_to(page, '[data-key="k"]')
+        access.press(page, " ")
+        self.demo.until(f"^node {first} is killed")
+        page.until("document.activeElement.ariaDisabled === 'true'")
+        access.press(page, "Enter", "?", "Tab", "Tab", " ", "Escape", "Escape", "r")
+        self.assertTrue(access.has_focus(page, "#help"))
+        second = self.leader(but=first)
+        self.demo.type("isolate leader")
+        self.demo.until(f"^the network is partitioned: {second} \\| ")
+        self.assertEqual([line for line in self.demo.said if line.startswith("> ")],
+                         [f"> kill {first}"])
+        page.until("drawing.textContent.includes('cut off from nodes')")
+        self.assertRegex(access.spoken(page), f"Node {first}: down.* Log as last seen")
+
+        access.count_changes(page, "#alarm")
+        page.run("for (const _ of [1, 2]) take({now: clock.us, alarm: 'Two leaders'})")
+        self.assertEqual(page.run("changes"), 1)
+        self.assertEqual(access.zoom_faults(page, 1920, 1080), [])
+        page.run("showTab('Chart')")
+        access.tab_to(page, "#chart")
+        access.press(page, ".")
+        self.assertIn("At this time: node 1 ", access.spoken(page))
+        self.assertEqual(access.low_contrast(page, "paintAll"), [])
+        self.assertEqual(access.axe_violations(page), [])
+        page.run("showTab('Cluster')")
+        self.assertEqual(access.axe_violations(page), [])
 
     def test_clicks_are_lines_and_lines_are_seen(self):
         first = self.leader()

@@ -10,6 +10,7 @@ import tempfile
 import unittest
 from unittest import mock
 
+import access
 import recorded
 from browser import Browser
 from conclave.reports import timeline
@@ -280,9 +281,7 @@ class InBrowser(unittest.TestCase):
             self.browser.run("document.documentElement.dataset.error"))
 
     def press(self, *keys):
-        for key in keys:
-            self.browser.do("Input.dispatchKeyEvent", type="keyDown", key=key,
-                            text="\r" if key == "Enter" else "")
+        access.press(self.browser, *keys)
 
     def text(self, selector):
         return self.browser.run(
@@ -346,7 +345,13 @@ class Openings(InBrowser):
             text for _, name, text, *_ in data["debugger"]["values"]
             if "entries" in name and re.match(r'\[term \d+ "n\d', text)])
         self.check_each_call_returns_once(data["debugger"])
+        self.assertRegex(access.spoken(self.browser),
+                         r"Node \d: leader, term \d.* Log: entr.* of "
+                         r"term \d.* Committed up to [1-9]")
+        self.assertEqual(access.low_contrast(self.browser, "timeline.paint"),
+                         [])
         self.check_random_use()
+        self.assertEqual(access.axe_violations(self.browser), [])
 
     def check_each_call_returns_once(self, run):
         """gcc gives the common exit of several returns the first one's line.
@@ -441,6 +446,36 @@ class Page(InBrowser):
         self.assertIn(recorded.HOSTILE, self.text("#source"))
         self.assertIn('"<img/>!"', self.text("#variables"))
         self.assertEqual(self.browser.run("document.images.length"), 0)
+
+    def test_the_keyboard_reaches_the_variables_and_keeps_its_focus(self):
+        page = self.browser
+        self.assertLess(access.tab_to(page, "[data-panel=variables]"), 32)
+        page.open("about:blank")
+        page.open(PAGE.as_uri())
+        self.press("Tab", "Tab", "Enter", "Tab")
+        chosen = page.run("document.activeElement.dataset.key")
+        self.press("Enter")
+        self.assertIn("set", self.text("#answer"))
+        self.assertTrue(access.has_focus(page, f'[data-key="{chosen}"]'))
+        self.press("1", "2")
+        self.assertTrue(access.has_focus(page, "#panels"))
+        self.press("ArrowUp", "k")
+        self.assertIn(f"election.c, line {self.cursor()[1]}: ",
+                      access.spoken(page))
+
+    def test_without_shortcuts_only_the_focused_code_takes_keys(self):
+        self.addCleanup(self.browser.run, "localStorage.clear()")
+        before = self.cursor()
+        self.press("?", "Tab", "Tab", " ", "Escape", "ArrowUp", "[")
+        self.assertEqual(self.cursor(), before)
+        access.tab_to(self.browser, "#source")
+        self.press("[")
+        self.assertEqual(self.cursor(), (before[0], before[1] - 1))
+
+    def test_zoom_and_axe(self):
+        self.press("1")
+        self.assertEqual(access.zoom_faults(self.browser, 1366, 768), [])
+        self.assertEqual(access.axe_violations(self.browser), [])
 
     def test_it_fits_the_window(self):
         self.assertEqual(self.browser.run(

@@ -15,6 +15,7 @@ import shutil
 import tempfile
 import unittest
 
+import access
 from browser import Browser
 from conclave import test
 from conclave.course.results import (Grade, LabResult, Run, TestResult)
@@ -263,14 +264,18 @@ class Index(unittest.TestCase):
 class Drawn(unittest.TestCase):
     """Draws pages for real."""
 
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = Browser()
+        cls.addClassCleanup(cls.browser.close)
+
     def dump(self, page):
         """The page's document after its scripts have run."""
-        with tempfile.TemporaryDirectory(prefix="cv-page-") as name, \
-                Browser() as browser:
+        with tempfile.TemporaryDirectory(prefix="cv-page-") as name:
             path = pathlib.Path(name) / "page.html"
             path.write_text(page, encoding="utf-8")
-            browser.open(path.as_uri())
-            return browser.run("document.documentElement.outerHTML")
+            self.browser.open(path.as_uri())
+            return self.browser.run("document.documentElement.outerHTML")
 
     def test_every_frame_is_drawn(self):
         for frames, ids in ((40, [1, 2, 3]), (500, [1, 2, 3, 4, 5]),
@@ -282,6 +287,13 @@ class Drawn(unittest.TestCase):
                 (drawn,) = re.findall(r'data-ready="(\d+)"', text)
                 self.assertEqual(int(drawn), len(scene.record.frames))
                 self.assertIn("First wrong event", text)
+
+    def test_zoom_contrast_and_axe(self):
+        self.dump(timeline.page(make_scene(40), result()))
+        self.assertEqual(access.zoom_faults(self.browser, 1366, 768), [])
+        self.browser.run("document.getElementById('fit').click()")
+        self.assertEqual(access.low_contrast(self.browser, "timeline.paint"), [])
+        self.assertEqual(access.axe_violations(self.browser), [])
 
     def test_a_page_without_frames(self):
         scene = make_scene(0)

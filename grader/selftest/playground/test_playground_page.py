@@ -1,18 +1,24 @@
 """`make play` in a student's workspace, with a browser."""
 
 import contextlib
+import json
 import pathlib
+import random
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
 
+import access
 from browser import LIMIT_S
 from conclave.bugs import planted
+from conclave.demo.page import live_page
+from conclave.picture import picture
 from packing import workspace
 from paths import ROOT
 from playing import Page, served
+from random_views import random_view
 from shared_objects import share_objects
 
 SLOW = 25
@@ -106,6 +112,65 @@ class Playground(unittest.TestCase):
         page.press("r")
         self.assertEqual((self.roles()[1], page.text("slowly")),
                          ("leader", "Run slowly"))
+
+    def test_the_focus_survives_and_shortcuts_can_be_turned_off(self):
+        page = self.page
+        self.addCleanup(page.run, "localStorage.clear()")
+        page.press("1", "Enter")
+        self.assertTrue(access.has_focus(page, '[data-key="1"]'))
+        access.tab_to(page, "#settings")
+        page.press("Enter", " ", "Tab", " ", "Escape")
+        page.visit(self.address)
+        page.press("s", "2", "ArrowLeft")
+        self.assertEqual(self.roles(), ["candidate", "follower", "follower"])
+        self.assertFalse(page.run("document.all.menu.open"))
+        self.assertGreater(page.run(
+            "document.querySelector('.text-form').offsetHeight"), 100)
+        access.tab_to(page, '[data-key="2"]')
+        page.press(" ", "Enter")
+        self.assertIn("Node 2: candidate, term 1", access.spoken(page))
+        self.assertTrue(access.has_focus(page, '[data-key="2"]'))
+        access.tab_to(page, "#undo")
+        page.press("Enter", "Enter")
+        self.assertTrue(access.has_focus(page, "#undo[aria-disabled=true]"))
+
+    def test_an_alert_is_announced_once(self):
+        page = self.page
+        self.edit(VOTES_TWICE)
+        access.count_changes(page, "#alerts")
+        self.type_moves(TWO_CANDIDATES)
+        page.press("3", "Enter")
+        self.assertIn("Rule vote-once violated", page.text("alerts"))
+        self.assertEqual(page.run("changes"), 1)
+        self.assertEqual(access.axe_violations(page), [])
+
+    def test_zoom_and_axe_on_a_tour(self):
+        page = self.page
+        page.visit(self.address + "figure8")
+        page.press(*["ArrowRight"] * 5)
+        self.assertIn("Not known to be committed: entries 1–3.",
+                      access.spoken(page))
+        for window in (1366, 768), (1920, 1080):
+            self.assertEqual(access.zoom_faults(page, *window), [])
+        self.assertEqual(access.axe_violations(page), [])
+
+    def test_the_pictures_colors_have_enough_contrast(self):
+        """In the playground's styles, and then in the demo's."""
+        rng = random.Random(1)
+        views = [random_view(rng) for _ in range(25)]
+        for view in views:  # A crowded label may cover another one.
+            view["messages"] = view["messages"][:2]
+        self.check_contrast([view for view in views if "unit" not in view])
+        style = live_page("").partition("<style>")[2].partition("</style>")[0]
+        self.page.run("document.querySelector('style').textContent = "
+                      f"{json.dumps(style)}; 0")
+        self.check_contrast(views)
+
+    def check_contrast(self, views):
+        markup = json.dumps("".join(map(picture.draw, views)))
+        self.page.run(f"document.all.picture.innerHTML = {markup}; "
+                      "document.all.picture.style.display = 'block'")
+        self.assertEqual(access.low_contrast(self.page), [])
 
     def test_a_puzzle_is_solved_by_clicking(self):
         page = self.page

@@ -16,6 +16,7 @@ import unittest
 import urllib.parse
 from unittest import mock
 
+import access
 import browser
 from conclave.course import kit, tasks
 from packing import assignments, leaks, site
@@ -200,15 +201,27 @@ class Site(unittest.TestCase):
     def test_a_phone_shows_the_skip_link_and_a_whole_tour(self):
         with browser.Browser(375, 553) as page:
             page.open(f"{self.top.as_uri()}/index.html")
-            for kind in "keyDown", "keyUp":
-                page.do("Input.dispatchKeyEvent", type=kind, key="Tab",
-                        windowsVirtualKeyCode=9)
+            access.press(page, "Tab")
             self.assertEqual(page.run("document.activeElement.textContent"),
                              "Skip to the content")
             page.click(".skip")
             page.until("document.activeElement.closest('main') !== null")
             self.assertLessEqual(page.run(
                 "document.querySelector('.tour iframe').offsetHeight"), 500)
+            self.check_access(page)
+
+    def check_access(self, page):
+        access.tab_to(page, "[name=shortcuts]")
+        access.press(page, " ")
+        page.open(f"{self.top.as_uri()}/labs/2-election/index.html")
+        is_searching = "document.all['mdbook-searchbar'].checkVisibility()"
+        access.press(page, "s")
+        self.assertFalse(page.run(is_searching))
+        self.assertEqual(access.zoom_faults(page, 1366, 768), [])
+        page.run("document.querySelector('[name=shortcuts]').click()")
+        access.press(page, "s")
+        page.until(is_searching)
+        self.assertEqual(access.axe_violations(page), [])
 
     def test_it_follows_the_course_file(self):
         top = self.build(COURSE.format(hints="off", register="2031-02-01"),

@@ -126,7 +126,8 @@ class Browser:
         runs while the button is down."""
         x, y = self.until(
             f"(() => {{ const one = document.querySelector({selector!r}); "
-            "if (!one || one.disabled) return null; one.scrollIntoView({block: "
+            "if (!one || one.disabled || one.ariaDisabled === 'true') "
+            "return null; one.scrollIntoView({block: "
             "'nearest'}); const box = one.getBoundingClientRect(); "
             "return [box.x + box.width / 2, box.y + box.height / 2]; })()")
         for kind in ("mousePressed", "mouseReleased"):

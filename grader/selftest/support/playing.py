@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 from dataclasses import replace
 
+import access
 from browser import Browser
 from conclave.engine.trial import run_sim
 from conclave.playground.runner import Runner
@@ -102,8 +103,13 @@ class Page(Browser):
 
     def __init__(self):
         super().__init__(1280, 720)
+        self.dark(False)
+
+    def dark(self, is_dark):
         self.do("Emulation.setEmulatedMedia", features=[
-            {"name": "prefers-reduced-motion", "value": "reduce"}])
+            {"name": "prefers-reduced-motion", "value": "reduce"},
+            {"name": "prefers-color-scheme",
+             "value": "dark" if is_dark else "light"}])
 
     def settle(self):
         self.until("document.body.ariaBusy === 'false'")
@@ -124,11 +130,7 @@ class Page(Browser):
 
     def press(self, *keys):
         for key in keys:
-            code = {"Enter": 13, "Tab": 9, "Escape": 27}.get(key, 0)
-            for kind in "keyDown", "keyUp":
-                self.do("Input.dispatchKeyEvent", type=kind, key=key,
-                        windowsVirtualKeyCode=code,
-                        text="\r" if code == 13 else "")
+            access.press(self, key)
             self.settle()
 
     def fill(self, name, text):

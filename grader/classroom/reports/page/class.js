@@ -23,12 +23,18 @@ function sortBy(table, head) {
 
 for (const table of document.querySelectorAll("table.sorts")) {
   for (const head of table.tHead.rows[0].cells) {
-    head.tabIndex = 0;
+    const button = document.createElement("button");
+    button.append(...head.childNodes);
+    head.append(button);
     head.addEventListener("click", () => sortBy(table, head));
-    head.addEventListener("keydown", event => {
-      if (event.key === "Enter") sortBy(table, head);
-    });
   }
+}
+
+// The keyboard can scroll a long list or table once it has the focus.
+for (const box of document.querySelectorAll(".wide, .look")) {
+  box.tabIndex = 0;
+  box.ariaLabel = box.closest("section").querySelector("h2").textContent;
+  if (box.matches(".wide")) box.role = "group";
 }
 
 for (const input of document.querySelectorAll("input[type=search]")) {

@@ -1,5 +1,6 @@
 // Shows a step. picture.py has drawn the cluster; this adds the motion.
 
+import { setChildren, setDisabled } from "../../reports/page/access.js";
 import { setup } from "./api.js";
 import { byId, control, make, shape } from "./dom.js";
 import { loadFilm } from "./film.js";
@@ -43,6 +44,8 @@ function animate(before, delivered) {
   for (const label of arrived) {
     const [, receiver] = (label.dataset.key ?? "").split(">");
     label.removeAttribute("data-key");
+    label.removeAttribute("tabindex");
+    label.ariaHidden = "true";
     label.style.pointerEvents = "none";
     shapes("svg")[0].append(label);
     label.animate([inside(label, receiver)], { duration: FLIGHT_MS, easing: "ease-in" })
@@ -51,15 +54,32 @@ function animate(before, delivered) {
 }
 
 /** @param {string[]} alert */
-export function addAlert([className, heading, text]) {
-  byId("alerts").append(make("div", { className }, make("b", {}, heading), text));
+const alertElement = ([className, heading, text]) => make("div", { className }, make("b", {}, heading), text);
+
+/** @param {string[]} alert */
+export function addAlert(alert) {
+  byId("alerts").append(alertElement(alert));
+}
+
+/**
+ * An alert that still applies stays in place, so that it is announced only once.
+ * @param {Step} step
+ */
+function drawAlerts({ alerts = [], live }) {
+  /** @type {HTMLElement[]} */
+  const elements = alerts.map(alertElement);
+  if (live?.puzzle?.difference) elements.push(alertElement(["note", "Where the runs part", live.puzzle.difference]));
+  if (live?.recording) {
+    elements.push(make("a", { href: live.recording, target: "_blank" },
+      "Watch a recorded tour on the reference solution"));
+  }
+  setChildren(byId("alerts"), elements);
 }
 
 /** @param {import("./api.js").Refusal} refusal */
 export function drawRefusal({ error, details }) {
-  byId("alerts").replaceChildren();
-  addAlert(["bad", "Error", error]);
-  if (details) byId("alerts").append(make("pre", {}, details));
+  setChildren(byId("alerts"), [alertElement(["bad", "Error", error]),
+    ...details ? [make("pre", { tabIndex: 0 }, details)] : []]);
 }
 
 /** @param {Step} step */
@@ -80,6 +100,7 @@ export function draw(step, isForward) {
     : step.caption;
   const parts = [...step.picture.split("\n"), ...step.parts];
   const film = step.film.map(([text, lines]) => ({ caption: text, picture: lines.map((at) => parts[at]).join("") }));
+  byId("next").classList.toggle("last", line >= stops[stops.length - 1]);
   loadFilm([...film, { picture: step.picture, caption }], isMoving);
   if (focused) (shape(focused) ?? shapes(".message")[0] ?? shape("1")).focus();
   if (isMoving && !step.film.length) animate(before, step.delivered);
@@ -88,16 +109,9 @@ export function draw(step, isForward) {
   byId("code").textContent = live?.code ?? setup.code ?? "";
   drawPuzzle(live?.puzzle);
   drawQuestion(step.question);
-  byId("alerts").replaceChildren();
-  step.alerts?.forEach(addAlert);
-  if (live?.puzzle?.difference) addAlert(["note", "Where the runs part", live.puzzle.difference]);
-  if (live?.recording) {
-    byId("alerts").append(make("a", { href: live.recording, target: "_blank" },
-      "Watch a recorded tour on the reference solution"));
-  }
+  drawAlerts(step);
 
-  control("back").disabled = line <= stops[0];
-  byId("next").classList.toggle("last", line >= stops[stops.length - 1]);
+  setDisabled(byId("back"), line <= stops[0]);
   const isUnsolved = live?.puzzle && line === stops[0] && stops.length > 1;
   const isAsking = document.body.classList.contains("asking");
   byId("next").textContent = isUnsolved ? "Show a solution" : isAsking ? "Reveal →" : "Next →";
@@ -107,5 +121,6 @@ export function draw(step, isForward) {
   const counted = stops.filter((stop) => stop > 0);
   byId("count").textContent = stops.includes(line)
     ? `${counted.indexOf(line) + 1} of ${counted.length}` : `line ${line}`;
-  control("heal").disabled = !step.cuts.length;
+  byId("position").ariaValueText = byId("count").textContent;
+  setDisabled(byId("heal"), !step.cuts.length);
 }

@@ -1,5 +1,6 @@
 // Plays the exchanges that lead to a step. Each has a dot, which pauses there.
 
+import { setDisabled, setText } from "../../reports/page/access.js";
 import { byId, make } from "./dom.js";
 
 /** @typedef {import("./api.js").Picture} Picture */
@@ -23,8 +24,9 @@ function showPicture(index, isPlaying) {
   clearTimeout(filmTimer);
   filmTimer = isPlaying && isEarlier ? setTimeout(() => showPicture(index + 1, true), pauseMs) : 0;
   byId("picture").innerHTML = pictures[index].picture;
-  byId("caption").textContent = pictures[index].caption;
+  setText(byId("caption"), pictures[index].caption);
   document.body.classList.toggle("earlier", isEarlier);
+  setDisabled(byId("next"), !isEarlier && byId("next").classList.contains("last"));
   [...byId("film").children].forEach((dot, at) => dot.setAttribute("aria-pressed", String(at === index)));
 }
 

@@ -1,5 +1,6 @@
 // The playground's state and controls. A move appends a line to the scenario.
 
+import { guardFocus, hasShortcuts, setDisabled, shortcutSwitch, textSwitch } from "../../reports/page/access.js";
 import { ask, setup, stepAt } from "./api.js";
 import { byId, control, dialog, make, shape } from "./dom.js";
 import { addAlert, draw, drawRefusal, positionsOf } from "./draw.js";
@@ -30,7 +31,7 @@ let timer = 0;
 function enqueue(action) {
   document.body.ariaBusy = String(++pending > 0);
   queue = queue.then(action).catch(reportError).then(() => {
-    control("undo").disabled = earlier.length === 0;
+    setDisabled(byId("undo"), earlier.length === 0);
     document.body.ariaBusy = String(--pending > 0);
   });
 }
@@ -52,7 +53,7 @@ async function show(wanted) {
     draw(reply, reply.line > (step?.line ?? END));
     step = reply;
   }
-  document.body.classList.toggle("stale", !step);
+  for (const id of ["picture", "caption", "answers", "verdict"]) byId(id).inert = !step;
   // A challenge's text contains its solution. An unfinished edit is kept.
   const text = step?.live?.puzzle ? step.live.played : wanted.text;
   if (text !== control("text").defaultValue) control("text").value = control("text").defaultValue = text;
@@ -105,6 +106,7 @@ async function openMenu(key) {
   endFilm();
   const anchor = shape(key);
   if (!step || !anchor || dialog("menu").open) return;
+  anchor.focus(); // The menu returns the focus here.
   move(await (key.includes(">") ? linkMenu(anchor, step, key) : nodeMenu(anchor, step, Number(key))));
 }
 
@@ -130,6 +132,7 @@ const buttons = {
     const text = await scenarioMenu(step?.live?.solved ?? []);
     if (text) enqueue(() => change({ text }));
   },
+  settings: () => dialog("setting-list").showModal(),
   hint: showHint,
   restart: () => openFromPuzzle(({ start }) => start),
   solution: () => openFromPuzzle(({ solution }) => solution),
@@ -174,9 +177,10 @@ function onKey(event) {
     one.offsetParent && one.dataset.shortcut?.split(" ").includes(event.key));
   // A key that is held down stops at a question.
   if (event.repeat && document.body.classList.contains("asking")) return;
-  if (button) button.click();
+  if (["Enter", " "].includes(event.key) && keyOf(event)) openMenu(keyOf(event));
+  else if (!hasShortcuts()) return;
+  else if (button) button.click();
   else if (/^[1-9]$/.test(event.key)) openMenu(event.key);
-  else if (["Enter", " "].includes(event.key) && keyOf(event)) openMenu(keyOf(event));
   else return;
   event.preventDefault();
 }
@@ -213,7 +217,10 @@ byId("save-form").onsubmit = (event) => {
   });
 };
 document.addEventListener("keydown", onKey);
+document.querySelector("#setting-list h2")?.after(shortcutSwitch, textSwitch);
+guardFocus();
 document.body.classList.toggle("recorded", Boolean(setup.steps));
+document.documentElement.className = window === window.top ? "alone" : "embedded";
 if (!setup.steps) {
   new EventSource("events").onmessage = ({ data }) => data === "edited" && enqueue(async () => {
     // A puzzle's search would compete with the check of the saved file.

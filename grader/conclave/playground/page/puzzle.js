@@ -1,5 +1,6 @@
 // A puzzle's panel: the changed line, the goal and the hints.
 
+import { setText } from "../../reports/page/access.js";
 import { byId, make } from "./dom.js";
 
 /** @type {import("./api.js").Puzzle | null | undefined} */
@@ -12,7 +13,7 @@ function drawHint() {
   byId("hint").hidden = !hints.length;
   byId("hint").textContent = isLast ? "Hide the hint"
     : hintsShown === hints.length - 1 && puzzle?.solution ? "Last hint: a solution" : `Hint ${hintsShown + 1}`;
-  byId("hint-text").textContent = hints[hintsShown - 1] ?? "";
+  setText(byId("hint-text"), hints[hintsShown - 1] ?? "");
   byId("solution").hidden = !(isLast && puzzle?.solution);
 }
 

@@ -1,5 +1,6 @@
 // A tour's question: its answers, and then how the prediction turned out.
 
+import { setText } from "../../reports/page/access.js";
 import { byId, make } from "./dom.js";
 import { endFilm } from "./film.js";
 
@@ -48,5 +49,7 @@ export function drawQuestion(question) {
   if (question?.is_asked) choices.delete(question.text);
   document.body.classList.toggle("asking", Boolean(asked));
   byId("answers").replaceChildren(...asked?.answers.map((_, at) => answerButton(asked, at + 1)) ?? []);
-  [byId("verdict").className, byId("verdict").textContent] = question ? verdict(question) : ["", ""];
+  const [style, text] = question ? verdict(question) : ["", ""];
+  byId("verdict").className = style;
+  setText(byId("verdict"), text);
 }

@@ -95,7 +95,7 @@ function paintArrows(ctx) {
         look = new Strokes(colour[paint],
           (isOn ? 2.6 : isReply ? 1 : 1.5) * thin,
           isDashed ? [4, 3] : ending === "open" ? [1, 3] : [],
-          isOn ? 1 : isMany ? 0.45 : isReply ? 0.65 : 0.85);
+          isOn ? 1 : isMany ? 0.45 : 0.85);
         looks.set(key, look);
       }
       look.line(x1, y1, x2, y2);
@@ -157,10 +157,8 @@ function paintLabels(ctx, labels, taken) {
       if (taken.some((one) => x < one[0] + one[2] && x + width > one[0]
           && Math.abs(y - one[1]) < 14)) continue;
       taken.push([x, y, width]);
-      ctx.globalAlpha = 0.82;
       ctx.fillStyle = colour.panel;
       ctx.fillRect(x, y - 7, width, 14);
-      ctx.globalAlpha = 1;
       ctx.fillStyle = frame.arrivals.length || frame.lost === null
         ? colour[kindVariable(frame.kind)] : colour.bad;
       ctx.fillText(frame.brief, x + 3, y + 0.5);

@@ -83,8 +83,7 @@ function showStory() {
     const { text, step, steps } = DATA.story;
     part.querySelector("p").textContent = text;
     part.querySelector("output").textContent = `${step} of ${steps}`;
-    part.querySelector("button").setAttribute("aria-disabled",
-      String(Boolean(DATA.story.is_running)));
+    setDisabled(part.querySelector("button"), Boolean(DATA.story.is_running));
   }
   if (was !== part.hidden) resize();
 }
@@ -118,6 +117,7 @@ function paintStrips() {
   const inSight = curve.filter((one) => one.time >= view.from - 1e6
     && one.time <= view.to + 1e6);
   const left = strips.left || 0, half = height / 2;
+  const spoken = [];
   const strip = (top, title, unit, lines) => {
     const most = roundUp(Math.max(1, ...lines.flatMap(([name]) =>
       inSight.map((one) => one[name] || 0))));
@@ -158,6 +158,7 @@ function paintStrips() {
       x += long + 14;
     }
     const now = inSight.length ? inSight[inSight.length - 1][lines[0][0]] : null;
+    spoken.push(`${title}: ${now === null ? "none" : now + unit}`);
     ctx.fillStyle = colour.dim;
     ctx.font = SMALL;
     ctx.fillText(fitText(ctx, title, left - 12), 10, top + half / 2 - 9);
@@ -169,8 +170,9 @@ function paintStrips() {
     ctx.font = SMALL;
     ctx.fillText(most.toLocaleString("en") + unit, left + 6, top + 10);
   };
-  strip(0, "writes/s", "", [["writes", "leader", 2.5, "acknowledged to the demo's clients"],
+  strip(0, "writes/s", "", [["writes", "good", 2.5, "acknowledged to the demo's clients"],
     ["entries", "dim", 1, "entries committed"]]);
   strip(half, "latency", " ms", [["median", "accent", 2.5, "the load's writes: median"],
     ["slowest", "bad", 1.5, "99th percentile"]]);
+  strips.ariaLabel = spoken.join(", ");
 }

@@ -105,6 +105,7 @@ function paintBands(ctx) {
     ctx.globalAlpha = 1;
     ctx.fillRect(x1, y, 2, BAND_H - 2);
     ctx.font = SMALL;
+    ctx.fillStyle = colour.ink;
     ctx.fillText(fitText(ctx, text, x2 - x1 - 10), x1 + 6, y + 8);
     boxes.push([x1, y, x2 - x1, BAND_H - 2,
       { what: "band", time: began, end: ended, text, links }]);
@@ -251,7 +252,7 @@ function paintClients(ctx) {
       if (row < 0) row = Math.min(ends[place].length, 1);
       ends[place][row] = x2;
       const y = barY(place) - 24 - row * 14;
-      ctx.globalAlpha = event === selected ? 1 : 0.28;
+      ctx.globalAlpha = event === selected ? 0.45 : 0.28;
       ctx.fillStyle = colour.client;
       ctx.fillRect(x1, y, x2 - x1, 12);
       ctx.globalAlpha = 1;

@@ -10,12 +10,14 @@ const help = document.getElementById("help");
 function toggleLegend() {
   legend.hidden = !legend.hidden;
   help.setAttribute("aria-expanded", String(!legend.hidden));
+  (legend.hidden ? help : legend).focus();
 }
 
 /* A small picture of paths: [d, colour, width, dash, fill]. */
 function picture(...paths) {
   const svg = document.createElementNS(SVG, "svg");
   svg.setAttribute("viewBox", "0 0 38 16");
+  svg.setAttribute("aria-hidden", "true");
   for (const [d, paint, width, dash, fill] of paths) {
     const path = document.createElementNS(SVG, "path");
     path.setAttribute("d", d);
@@ -28,8 +30,8 @@ function picture(...paths) {
   return svg;
 }
 
-/* The keys: [their names, what they do]. */
-function makeLegend(keys) {
+/* The keys: [their names, what they do]. The page's settings come first. */
+function makeLegend(keys, ...settings) {
   help.onclick = toggleLegend;
   const items = (...pairs) => make("ul", "", ...pairs.map(([image, text]) =>
     make("li", "", image, make("span", "", text))));
@@ -39,7 +41,9 @@ function makeLegend(keys) {
     ["M33 14l-8 -.5l3 -5z", "append", 0, "", true]);
   const key = (names) => make("span", "", ...names.split(" ")
     .map((name) => make("kbd", "", name)));
-  legend.append(
+  const close = button("Close", toggleLegend);
+  close.style.float = "right";
+  legend.append(close, ...settings,
     make("h2", "", "Keys"),
     items(...keys.map(([names, text]) => [key(names), text]),
       [key("?"), "show or hide this legend"]),

@@ -46,19 +46,18 @@ function update(svg, wanted, nowUs) {
 
 /**
  * @param {HTMLElement} container
- * @param {string} markup The SVG elements of picture/picture.py.
+ * @param {string} markup The elements of picture/picture.py.
  * @param {number} nowUs The time on the clock of the proxy's record.
  */
 export function redrawPicture(container, markup, nowUs) {
-  const focusedKey = container.querySelector(":focus")?.getAttribute("data-key");
   const template = document.createElement("template");
   template.innerHTML = markup;
   const wanted = [...template.content.children];
   for (const extra of [...container.children].slice(wanted.length)) extra.remove();
-  for (const [index, svg] of wanted.entries()) {
-    if (!container.children[index]) container.append(svg.cloneNode());
-    update(container.children[index], svg, nowUs);
+  for (const [index, part] of wanted.entries()) {
+    const present = container.children.item(index);
+    if (!present) container.append(part.cloneNode());
+    else if (present.getAttribute("class") !== part.getAttribute("class")) present.replaceWith(part.cloneNode());
+    update(container.children[index], part, nowUs);
   }
-  const focused = container.querySelector(`.node[data-key="${focusedKey}"]`);
-  if (focused instanceof SVGElement) focused.focus({ preventScroll: true });
 }

@@ -40,18 +40,6 @@ function goWrong() {
   select(wrongEvent, false);
 }
 
-/* The next (1) or previous (-1) event that passes the filters. */
-function step(way) {
-  if (!shown.length) return;
-  let at = selected ? shown.indexOf(selected) : -1;
-  if (at < 0) {
-    at = firstFrom(shown, selected ? selected.time : view.from);
-    if (way > 0) at--;
-  }
-  at = Math.max(0, Math.min(shown.length - 1, at + way));
-  select(shown[at], true);
-}
-
 /* ---- Filters ----------------------------------------------------------- */
 
 function filtersChanged() {
@@ -180,6 +168,8 @@ const LIST_KEYS = {
   "Home": () => step(-shown.length), "End": () => step(shown.length),
 };
 
+const pageScrolls = () => document.documentElement.scrollHeight > innerHeight;
+
 function listenToKeys() {
   document.addEventListener("keydown", (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
@@ -191,9 +181,13 @@ function listenToKeys() {
       return;
     }
     if (target === search || target.tagName === "SELECT") return;
+    if (!hasShortcuts() && event.key !== "Escape"
+        && !target.closest("#chart, #list, #code")) return;
     if (extension?.takeKey(event)) return;
+    /* Elsewhere, these keys scroll what has the focus. */
     const near = target === list ? LIST_KEYS[event.key]
-      : target.tagName === "BUTTON" ? undefined : CHART_KEYS[event.key];
+      : target === chart || target === document.body && !pageScrolls()
+        ? CHART_KEYS[event.key] : undefined;
     const act = near || KEYS[event.key];
     if (!act) return;
     event.preventDefault();
@@ -213,7 +207,7 @@ function start(withExtension) {
   extension?.layOut();
   makeLegend([...extension?.legend ?? [], ["+ -", "zoom (or use the wheel)"], ["← →", "pan (or drag)"],
     ["0", "show all"], ["w", "go to the failure"], ["n p", "next or previous event"],
-    ["/", "search"], ["Esc", "clear the selection"]]);
+    ["/", "search"], ["Esc", "clear the selection"]], shortcutSwitch);
   applyFilter();
   resize();
   fit();
@@ -232,6 +226,7 @@ function start(withExtension) {
   listenToMap();
   list.addEventListener("scroll", () => ask(paintSide));
   listenToKeys();
+  guardFocus();
   new ResizeObserver(() => requestAnimationFrame(resize)).observe(scroll);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
     readColours();

@@ -2,6 +2,7 @@
  * timeline.js - the chart and the list of events of a test's page, as one module.
  * The included scripts share its scope; timeline.d.ts describes its interface.
  */
+import { guardFocus, hasShortcuts, shortcutSwitch } from "./access.js";
 import { spanAround } from "./focus.js";
 
 // @include model.js

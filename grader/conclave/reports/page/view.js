@@ -73,6 +73,30 @@ function select(event, shouldReveal) {
   ask();
 }
 
+/* The next (1) or previous (-1) event that passes the filters. */
+function step(way) {
+  if (!shown.length) return;
+  let at = selected ? shown.indexOf(selected) : -1;
+  if (at < 0) {
+    at = firstFrom(shown, selected ? selected.time : view.from);
+    if (way > 0) at--;
+  }
+  at = Math.max(0, Math.min(shown.length - 1, at + way));
+  select(shown[at], true);
+}
+
+/* Each node's role at a time, and the network's faults: the chart in words. */
+function momentText(time) {
+  const roles = NODES.map((node) => `node ${node.id} ${stateAt(node, time)}`);
+  const faults = DATA.bands.filter(([began, ended]) => began <= time && time < ended)
+    .map(([, , text]) => text);
+  return `At this time: ${[roles.join(", "), ...faults].join("; ")}.`;
+}
+
+/* All that is known of the selected event. */
+const selectionDetails = () =>
+  [describe(selected, true), make("p", "spoken", momentText(selected.time))];
+
 /* ---- Mouse ------------------------------------------------------------- */
 
 function place(event) {
@@ -140,6 +164,7 @@ function listenToMouse() {
     chart.classList.remove("drag");
     if (wasClick) select(under(...place(event)), false);
   });
+  document.addEventListener("keydown", () => { tip.hidden = true; });
   chart.addEventListener("pointercancel", () => { drag = null; });
   chart.addEventListener("pointerleave", () => {
     tip.hidden = true;

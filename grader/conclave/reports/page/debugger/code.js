@@ -2,6 +2,7 @@
  * code.js - the functions that ran in the current step, and the source with the
  * values that each line read and wrote.
  */
+import { setText } from "../access.js";
 import { button, make } from "../timeline.js";
 import { cursor, go } from "./cursor.js";
 import { linesOfCall } from "./iterations.js";
@@ -49,7 +50,7 @@ export function showCalls() {
     row.style.paddingLeft = `${8 + 8 * Math.min(depths[call], 7)}px`;
     row.title = `${name}() in ${file.name}` + (isResumed ? ", resumed" : "")
       + (writers.has(call) ? "; it writes memory" : "");
-    row.tabIndex = -1; /* j and k reach every call */
+    row.tabIndex = call === current ? 0 : -1; /* j and k reach every call */
     row.classList.toggle("resumed", Boolean(isResumed));
     row.classList.toggle("writes", writers.has(call));
     if (call === current) row.setAttribute("aria-current", "true");
@@ -91,7 +92,7 @@ function lineElement(file, line, shown, ranElsewhere) {
     const never = file.ran[line]?.length === 0 && !shown && !ranElsewhere;
     number.className = never ? "number never" : "number";
     number.title = never ? "This line never ran" : "When did this run? (Shift: next)";
-    number.tabIndex = -1; /* < and > ask the same */
+    number.ariaLabel = `Line ${line}${never ? ", never ran" : shown ? ", ran" : ""}`;
   }
   const element = make("div", shown ? "line ran" : ranElsewhere ? "line elsewhere"
     : "line", number, body);
@@ -142,6 +143,13 @@ export function showSource() {
   source.replaceChildren(make("h3", "", file.path), ...file.lines.slice(1).map(
     (_, index) => lineElement(file, index + 1, lines.get(index + 1), others.has(index + 1))));
   source.scrollTop = scrolled;
-  keepInSight(source, source.querySelector(".here"));
+  /* Tab stops only at the cursor's line; j, k, [ and ] reach the others. */
+  for (const control of source.querySelectorAll(".line:not(.here) button"))
+    control.setAttribute("tabindex", "-1");
+  const here = /** @type {HTMLElement | null} */ (source.querySelector(".here"));
+  const parts = [...here?.querySelectorAll("code, .iteration, .value") ?? []];
+  setText(byId("position"), `${file.name}, line ${cursor.line}: `
+    + parts.map((part) => part.textContent?.trim()).join(" · "));
+  keepInSight(source, here);
   if (wasFocused) source.focus();
 }

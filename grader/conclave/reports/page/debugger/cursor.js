@@ -1,4 +1,5 @@
 /* cursor.js - where the debugger is, how it got there, and what it says about that. */
+import { setDisabled } from "../access.js";
 import { KIND, RUN, functionOf, hasKind } from "./run.js";
 import { byId } from "./text.js";
 /** @import { Content } from "../timeline.js" */
@@ -6,6 +7,8 @@ import { byId } from "./text.js";
 
 /** @typedef {{step: Step, at: number, file: File, line: number}} Cursor
  * A step, a position in it, and the line that is shown. */
+
+export const ADVICE = "Click a value (key v) to see who set it, or a line number to see when it ran.";
 
 export const cursor = /** @type {Cursor} */ ({});
 /** @type {{cursor: Cursor, answer: Content[], time?: number}[]} */
@@ -18,8 +21,10 @@ export function onMove(listener) {
   redraw = listener;
 }
 
-/** @param {Content[]} parts */
+/** A screen reader announces each answer, but not the same advice after every move.
+ * @param {Content[]} parts */
 export function answer(...parts) {
+  if (parts[0] === ADVICE && byId("answer").textContent === ADVICE) return;
   byId("answer").replaceChildren(...parts);
 }
 
@@ -27,7 +32,7 @@ export function answer(...parts) {
 function show(next) {
   const isNewStep = next.step !== cursor.step;
   Object.assign(cursor, next);
-  byId("undo").toggleAttribute("disabled", !visited.length);
+  setDisabled(byId("undo"), !visited.length);
   document.documentElement.dataset.step = String(cursor.step.n);
   redraw(isNewStep);
 }
@@ -48,7 +53,7 @@ export function go(step, position) {
   const visit = step.visits[at];
   move({ step, at, file: visit ? functionOf(step, visit).file : cursor.file || RUN.files[0],
     line: visit ? visit[1] : cursor.line || 1 });
-  answer("Click a blue value to see who set it, or a line number to see when it ran.");
+  answer(ADVICE);
 }
 
 /** Shows a line without leaving the step. @param {File} file @param {number} line */

@@ -63,9 +63,10 @@ const KEYS = {
  * @param {KeyboardEvent} event */
 export function takeKey(event) {
   if (event.target === byId("variable-filter")) return true;
-  if (event.key === "/") byId("tools").classList.add("open");
+  if (event.key === "/" && byId("filters").ariaExpanded === "false") byId("filters").click();
   const act = KEYS[event.key];
-  if (!act || event.target === byId("list") && event.key.startsWith("Arrow")) return false;
+  const hasOwnArrows = event.target === byId("list") || event.target === byId("legend");
+  if (!act || hasOwnArrows && event.key.startsWith("Arrow")) return false;
   event.preventDefault();
   act(event);
   return true;

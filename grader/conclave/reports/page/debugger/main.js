@@ -25,13 +25,28 @@ function redraw(isNewStep) {
   timeline.highlight(causesOf(cursor.step)[0] || null);
 }
 
+/** @param {string} id @param {string} name */
+function skipTo(id, name) {
+  const skip = button(`Skip to ${name}`, () => {
+    if (byId(id).hidden) showPanel(id);
+    byId(id).focus();
+  });
+  skip.className = "skip";
+  return skip;
+}
+
 /* Moves the timeline's parts to make room. */
 function layOut() {
   loadRun();
   byId("stage").prepend(byId("tools"));
   byId("stage").append(byId("cluster"));
   byId("panels").append(byId("side"));
-  byId("wrong").after(button("Filters", () => byId("tools").classList.toggle("open")));
+  const filters = button("Filters", () => {
+    filters.ariaExpanded = String(byId("tools").classList.toggle("open"));
+  });
+  Object.assign(filters, { id: "filters", ariaExpanded: "false" });
+  byId("wrong").after(filters);
+  document.body.prepend(skipTo("source", "the code"), skipTo("variables", "the variables"));
   byId("cluster").hidden = !RUN.steps.some((step) =>
     [...step.before, ...step.after].some(([what]) => what === "raft"));
   if (DATA.wrong) byId("head").append(make("p", "", DATA.test.observed));
@@ -44,6 +59,12 @@ function layOut() {
     group.label = file.name;
     if (group.children.length) functions.append(group);
   }
+  /* While the list is closed, these keys would choose the first function at once. */
+  functions.onkeydown = (event) => {
+    if (!/^(Arrow.*|\w)$/.test(event.key) || event.ctrlKey || event.metaKey || !functions.showPicker) return;
+    event.preventDefault();
+    functions.showPicker();
+  };
   functions.onchange = () => {
     const fn = RUN.functions[parseInt(functions.value, 10)];
     if (fn) whenRan(fn.file, fn.first, -1, true);

@@ -34,5 +34,5 @@ export function goToOpening(index = 0) {
   go(recordedStep(step), position);
   answer(`This is ${describe(reason)}. `, ...others.length
     ? [...others.flatMap((one, at) => [at ? ", or " : "See also ", one]), "."]
-    : ["Click a blue value to see who set it."]);
+    : ["Click a value (key v) to see who set it."]);
 }

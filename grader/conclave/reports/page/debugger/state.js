@@ -32,6 +32,17 @@ function entryElement({ base, commit, applied, runs }, index) {
   return box;
 }
 
+/** A node's row, for a screen reader. @param {Raft} raft */
+function raftText({ role, term, vote, base, runs, commit, applied }) {
+  const parts = runs.filter(([, last]) => last > base).map(([first, last, its]) => {
+    const from = Math.max(first, base + 1);
+    return `${from === last ? `entry ${last}` : `entries ${from}–${last}`} of term ${its}`;
+  });
+  if (base) parts.unshift(`a snapshot up to entry ${base}`);
+  return `${role}, term ${term}, ${vote < 0 ? "no vote" : `voted for ${vote}`}. `
+    + `Log: ${parts.join("; ") || "empty"}. Committed up to ${commit}, applied up to ${applied}.`;
+}
+
 /** @param {Cluster} nodes */
 function showCluster(nodes) {
   const parent = byId("cluster");
@@ -56,13 +67,18 @@ function showCluster(nodes) {
       + `${raft.commit}, applied up to ${raft.applied}`;
     const row = make("div", isUp ? "" : "down", who,
       ...raft ? indexes.map((index) => entryElement(raft, index)) : []);
+    row.role = "img";
+    row.ariaLabel = `Node ${id}: ${isUp ? raft ? raftText(raft) : "up"
+      : raft ? `down. Last seen as ${raftText(raft)}` : "down"}`;
     row.classList.toggle("current", id === cursor.step.node);
     return row;
   });
-  parent.replaceChildren(make("div", "", make("span", "who",
+  const head = make("div", "", make("span", "who",
     cursor.step.copy ? "the copy, after this step" : "after this step"),
-    ...indexes.map((index) => make("span", "entry", lastDigits(index, 4)))), ...rows,
-  make("p", "", "Terms of entries. Solid: committed. Underlined: applied. S: snapshot."));
+  ...indexes.map((index) => make("span", "entry", lastDigits(index, 4))));
+  const key = make("p", "", "Terms of entries. Solid: committed. Underlined: applied. S: snapshot.");
+  head.ariaHidden = key.ariaHidden = "true";
+  parent.replaceChildren(head, ...rows, key);
 }
 
 /** Changed variables come first, then those that this step used.
@@ -87,12 +103,13 @@ function showVariables(nodes) {
     const [name, zero] = RUN.variables[number], node = nodes[id];
     const { text, writer, old } = node.values.get(number) || { text: zero, writer: [] };
     const isChanged = old !== undefined && old !== text;
-    return !node.isUp ? make("td", "quiet", "down") : make("td", isChanged ? "changed" : "",
-      isChanged ? `${old} → ` : "",
-      link(text, () => whoSet(name, text, writer), "Who set this?"));
+    if (!node.isUp) return make("td", "quiet", "down");
+    const value = link(text, () => whoSet(name, text, writer), "Who set this?");
+    value.dataset.key = `${id} ${name}`; /* It keeps the focus when the table changes. */
+    return make("td", isChanged ? "changed" : "", isChanged ? `${old} → ` : "", value);
   };
   byId("variables").replaceChildren(make("table", "mono",
-    make("thead", "", make("tr", "", make("th", ""), ...ids.map((id) =>
+    make("thead", "", make("tr", "", make("td", ""), ...ids.map((id) =>
       make("th", id === step.node ? "current" : "", `node ${id}`)))),
     make("tbody", "", ...numbers.slice(0, SHOWN_VARIABLES).map((number) => make("tr", "",
       make("th", "", RUN.variables[number][0]), ...ids.map((id) => cell(id, number)))))),
@@ -121,7 +138,7 @@ export function showPanel(name = tab) {
   const nodes = stateAfter(cursor.step);
   tab = name;
   for (const element of byId("tabs").querySelectorAll("button")) {
-    element.setAttribute("aria-selected", String(element.dataset.panel === tab));
+    element.setAttribute("aria-expanded", String(element.dataset.panel === tab));
     byId(String(element.dataset.panel)).hidden = element.dataset.panel !== tab;
   }
   byId("panels").hidden = !tab;
