@@ -30,7 +30,9 @@ class Remembered(NamedTuple):
     seed: int
     rule: str      # the id of the violated rule, or ""
     at_us: int     # the time of the failure
-    schedule: str  # the faults to repeat; "" if the test is written in Python
+    # The faults to repeat. Both are "" if the test is written in Python.
+    schedule: str
+    shrunk: str    # also "" if correct code could violate the rule with it
 
 
 def load(trial: Trial) -> List[Remembered]:

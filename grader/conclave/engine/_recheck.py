@@ -11,19 +11,20 @@ leads to the same failure again, in a replay and in `make debug`.
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import tempfile
 from dataclasses import replace
 from typing import Callable, List, Sequence
 
-from ..common.failure import GRADER_ERROR
+from ..common.failure import GRADER_ERROR, GraderError
 from ..course import raft_rules
 from ..course.results import TestResult
 from . import _failure_memory, explore
 from ._failure_memory import Remembered
 from .trial import Retiming, Trial
 
-TIMINGS = 300    # for each failure
+TIMINGS = 300    # of a shrunk schedule
 MAX_RETIMED = 3  # failures in one grade; of the others, only the seeds run
 _USUAL_SEED = 1  # at which a grade starts
 _MARGIN_US = 500_000  # With another timing, the failure may come later.
@@ -49,12 +50,21 @@ def run(trial: Trial, run_once: Run) -> TestResult:
     if evidence.recheck:
         _failure_memory.save(trial, [old for old in known if old not in due])
     elif result.counts and not result.passed and not evidence.retimed:
-        new = Remembered(result.seed, result.broken, evidence.at_us,
-                         evidence.schedule)
+        new = _to_remember(trial, result)
         others = [old for old in known
                   if (old.seed, old.rule) != (new.seed, new.rule)]
         _failure_memory.save(trial, [new, *others])
     return result
+
+
+def _to_remember(trial: Trial, failure: TestResult) -> Remembered:
+    shrunk, whole = failure.evidence.schedule, ""
+    if shrunk:
+        with contextlib.suppress(GraderError):  # The verdict stands.
+            whole = explore.Explorer(trial).schedule(failure.seed).text
+    return Remembered(failure.seed, failure.broken, failure.evidence.at_us,
+                      whole,
+                      "" if failure.broken in explore.NEED_HEALING else shrunk)
 
 
 def _recheck(trial: Trial, passed: TestResult, due: Sequence[Remembered],
@@ -66,7 +76,9 @@ def _recheck(trial: Trial, passed: TestResult, due: Sequence[Remembered],
         further = _other_seeds(trial, due)
         for number, failure in enumerate(retimed):
             path = pathlib.Path(directory, str(number))
-            further.append(_retimed(trial, failure, path))
+            if failure.shrunk:
+                further.append(_with_shrunk_faults(trial, failure, path))
+            further.append(_with_all_faults(trial, failure, path))
         for other in further:
             result = run_once(
                 replace(other, brief=True, trace=False, html=None))
@@ -82,7 +94,7 @@ def _recheck(trial: Trial, passed: TestResult, due: Sequence[Remembered],
     text = (f"{trial.name} failed earlier with seed {due[0].seed}. "
             f"Now {seeds + timings} runs passed")
     if timings:
-        text += f", including the earlier faults with {timings} other timings"
+        text += f"; {timings} of them had the same faults with other timings"
     passed.evidence.recheck = f"{text}."
     return passed
 
@@ -152,20 +164,28 @@ def _other_seeds(trial: Trial, due: Sequence[Remembered]) -> List[Trial]:
     return runs
 
 
-def _retimed(trial: Trial, failure: Remembered, path: pathlib.Path) -> Trial:
-    """The trial that repeats a failure's faults. Its seeds are the timings."""
+def _with_all_faults(trial: Trial, failure: Remembered, stem: pathlib.Path
+                     ) -> Trial:
+    """Shrinking fits a schedule to one timing, so the whole one runs too."""
+    path = stem.with_suffix(".whole")
     path.write_text(failure.schedule)
-    ignored: List[str] = []
-    until_us = 0
-    if failure.rule not in explore.NEED_HEALING:
-        # The schedule is shrunk, so its faults may never end.
-        checked = {"node-ends", failure.rule, *raft_rules.safety_rules()}
-        ignored = [rule for rule in raft_rules.known_to(trial.proxy)
-                   if rule not in checked or rule in explore.NEED_HEALING]
-        # A history is checked at the end, and scripted peers wait for a node.
-        if failure.rule != "one-store" and \
-                trial.spec.plan not in explore.ONE_NODE:
-            until_us = failure.at_us + _MARGIN_US
+    return replace(trial.with_seed(failure.seed), seed=1,
+                   seeds=min(trial.spec.seeds, TIMINGS),
+                   retiming=Retiming(failure.seed, path, 0))
+
+
+def _with_shrunk_faults(trial: Trial, failure: Remembered, stem: pathlib.Path
+                        ) -> Trial:
+    """These faults may never end, so progress is not checked."""
+    path = stem.with_suffix(".shrunk")
+    path.write_text(failure.shrunk)
+    checked = {"node-ends", failure.rule, *raft_rules.safety_rules()}
+    ignored = [rule for rule in raft_rules.known_to(trial.proxy)
+               if rule not in checked or rule in explore.NEED_HEALING]
+    # A history is checked at the end, and scripted peers wait for the node.
+    runs_to_end = failure.rule == "one-store" or \
+        trial.spec.plan in explore.ONE_NODE
+    until_us = 0 if runs_to_end else failure.at_us + _MARGIN_US
     return replace(trial.with_seed(failure.seed), seed=1, seeds=TIMINGS,
                    replaced=(*trial.replaced, *ignored),
                    retiming=Retiming(failure.seed, path, until_us))
