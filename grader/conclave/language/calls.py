@@ -18,6 +18,8 @@ from ..observed.frames import OUTCOMES, TYPES
 
 _MAX_TEXT = 24  # characters of one argument
 _MAX_CHUNKS = 6
+_MAX_FRAMES = 3
+_MAX_EVENTS = 5
 # {n} is the n-th argument, and {n!q} quotes it. {n!o} is a list of outcomes,
 # and {n!t} is a frame type.
 # "{options}" stands for all further arguments.
@@ -86,6 +88,7 @@ _TOKENS = {"CANCELLED": "token already cancelled",
 # Their reply only says that the app has executed the command.
 _NO_RESULT = ("SAWTERM", "GROUP.REMOVE", "RPC.CANCEL", "SERVICE.PAD",
               "SERVICE.GATE", "SERVICE.FORWARD", "SERVICE.REFUSE")
+_FUTURES = ("WARMUP.START", "WARMUP.AWAIT", "WARMUP.FUTURE")
 _PROPOSALS = ("PROPOSE", "ANSWER", "CONFIRM")
 # The names of each enum's values, in the order of their numbers.
 _KV_KINDS = ("KV_DONE", "KV_NOTHING", "KV_NUMBER", "KV_VALUE", "KV_VALUES",
@@ -139,6 +142,31 @@ def _phases(phases: Sequence[Any]) -> str:
         shards.setdefault(name, []).append(str(shard))
     return "; ".join(f"{name}: {' '.join(numbers)}"
                      for name, numbers in shards.items())
+
+
+def frames_text(results: Sequence[Any]) -> str:
+    """The results of frame_next: frames, and the name of an error."""
+    texts = []
+    for result in results[:_MAX_FRAMES]:
+        if isinstance(result, list) and len(result) == 4:
+            kind, method, call_id, payload = result
+            shown = _short(payload, '"')
+            texts.append(f"a frame ({_frame_type(kind)}, method {method}, "
+                         f"call id {call_id}, payload {shown})")
+        else:
+            texts.append(_short(result))
+    if len(results) > _MAX_FRAMES:
+        texts.append(f"... ({len(results)} in all)")
+    return ", ".join(texts) or "no frame"
+
+
+def _warm_up(command: str, reply: Sequence[Any]) -> str:
+    """The function's result. A check describes the events of a future."""
+    result, *events = map(_text, reply)
+    if command in _FUTURES or not events:
+        return result
+    more = f", ... ({len(events)} in all)" if events[_MAX_EVENTS:] else ""
+    return f"{result}, after {', '.join(events[:_MAX_EVENTS])}{more}"
 
 
 def _options(rest: Sequence[Word]) -> str:
@@ -228,6 +256,10 @@ def result_text(words: Sequence[Word], reply: Any) -> Optional[str]:
         return ""
     elif head == ["SHARD", "PHASES"] and isinstance(reply, list):
         return _phases(reply)
+    elif head[0] == "FRAME.READ" and isinstance(reply, list):
+        return frames_text(reply)
+    elif head[0].startswith("WARMUP.") and isinstance(reply, list) and reply:
+        return _warm_up(head[0], reply)
     elif reply == b"OK":
         return "OK"
     elif head[0] == "RPC.CALL" and reply == b"":

@@ -391,7 +391,7 @@ class Stories(unittest.TestCase):
             story.add(value, f"node 1: PROPOSE v{value} -> [{value + 2}, 1]")
         story.add(100, "node 1 is killed")
         self.assertEqual(story.lines(), [
-            "1. node 1: PROPOSE v0 -> [2, 1]", "2. node 1: PROPOSE v1 -> [3, 1]",
+            "1. node 1: PROPOSE v0 -> 2, 1", "2. node 1: PROPOSE v1 -> 3, 1",
             "   ... 96 more similar steps ...",
-            "99. node 1: PROPOSE v98 -> [100, 1]",
-            "100. node 1: PROPOSE v99 -> [101, 1]", "101. node 1 is killed"])
+            "99. node 1: PROPOSE v98 -> 100, 1",
+            "100. node 1: PROPOSE v99 -> 101, 1", "101. node 1 is killed"])

@@ -271,7 +271,7 @@ void witness_answered(struct witness *witness, int node, uint64_t number,
     }
     fail(witness, "seen-commit", node,
          "PROPOSE returns the index and term at which the command was applied",
-         "node %d answered [%llu, %llu] for command n%llu; %s", node,
+         "node %d answered index %llu, term %llu for command n%llu; %s", node,
          (unsigned long long)index, (unsigned long long)term,
          (unsigned long long)number,
          fixed->term == 0 ? "no node has applied an entry at that index"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, List, Optional, Sequence
 
 from conclave import Cluster, test
+from conclave.language.calls import frames_text
 from conclave.observed.frames import TYPES, encode_frame
 
 from .words import (CALM, FRAMES, MANY, around, expecting, linked, peer_test,
@@ -25,15 +26,8 @@ BAD_HEADERS = {
 
 def _named(results: Any) -> str:
     """Shows the results of frame_next, with the names of the frames' types."""
-    if not isinstance(results, list):
-        return short(results)
-    texts = []
-    for result in results:
-        text = repr(result)
-        if isinstance(result, list) and result[0] in TYPES:
-            text = f"[FRAME_{TYPES[result[0]]}, {repr(result[1:])[1:]}"
-        texts.append(text)
-    return short(f"[{', '.join(texts)}]")
+    return frames_text(results) if isinstance(results, list) \
+        else short(results)
 
 
 async def check_read(c: Cluster, chunks: Sequence[bytes], wanted: List[Any],
@@ -41,9 +35,7 @@ async def check_read(c: Cluster, chunks: Sequence[bytes], wanted: List[Any],
     """Passes chunks to frame_next, and compares the results."""
     found = await c.cmd(1, "FRAME.READ", *chunks)
     c.check(found == wanted, observed=f"frame_next returned {_named(found)}",
-            expected=f"for {what}, frame_next returns {_named(wanted)}"
-            + (", with each frame as [type, method, call id, payload]"
-               if any(isinstance(one, list) for one in wanted) else ""),
+            expected=f"for {what}, frame_next returns {_named(wanted)}",
             hint=hint)
 
 
