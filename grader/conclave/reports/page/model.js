@@ -47,8 +47,11 @@ function brief(frame) {
       return (fields.success === "yes" ? "ok" : "rejected") + inTerm;
     const count = parseInt(fields.entries, 10) || 0;
     const first = Number(fields.prev_log_index) + 1;
-    return (count > 1 ? `entries ${first}–${first + count - 1}`
-      : count ? `entry ${first}` : "heartbeat") + inTerm;
+    if (!count) return "heartbeat" + inTerm;
+    /* As in a report, "2:t1" gives an entry's term, and not the message's. */
+    const own = / of term (\d+)/.exec(frame.text);
+    return (count > 1 ? `entries ${first}–${first + count - 1}` : `entry ${first}`)
+      + (own ? `:t${own[1]}` : "") + (own && Number(own[1]) === term ? "" : ` in${inTerm}`);
   }
   if (method === "Propose") /* its lab's first words: "Prepare", "votes yes" */
     return type === "REQUEST" ? (fields.entry || method).split(" ")[0]
