@@ -85,7 +85,7 @@ class JsonReport(Report):
         fields = explanation.fields(last.test, last.lab, self.workspace,
                                     self._columns)
         lead_up.add_to(fields, last.test, self._columns)
-        logs = explanation.folded(explanation.evidence(last.test),
+        logs = explanation.folded(explanation.evidence(last.test, fields),
                                   self._columns)
         first = {one: fields.pop(one) for one in _FIRST if one in fields}
         hint = {"hint": fields.pop("hint", [])}
@@ -99,6 +99,7 @@ class JsonReport(Report):
             test=last.test.name if last.test.was_run else "",
             hint=self._fields(hint),
             reason=f"{last.test.name} {_what_happened(last.test)}",
+            blamed=last.test.culprit or "",
             harm=catalog.harm_of(last.test),
             problem=[*self._heading(last.test, last.lab, last.remark)[1:],
                      *self._fields(first)],

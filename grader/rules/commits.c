@@ -5,6 +5,8 @@
  * applies it. What a node can know to be committed is what leaders have told
  * it, and what it has counted as a leader itself.
  */
+#include <string.h>
+
 #include "known.h"
 
 /*
@@ -78,14 +80,15 @@ void leader_completeness(struct judge *judge, const struct fact *claim,
             how, sizeof(how),
             "; node %d once had the committed entry, but voted for node %d",
             culprit->id, leader->id);
-    broken(judge, culprit, "leader-completeness", term,
-           "node %d, the leader of term %llu, holds the committed entry %llu "
-           "of term %llu (%s by node %d) in its log | frame %llu shows that "
-           "the leader's entry %llu has term %llu%s",
-           leader->id, U(term), U(commit->row.key[0]), U(commit->term),
-           commit->frame != 0 ? "committed" : "applied",
-           judge->nodes[commit->place].id, U(claim->frame),
-           U(claim->row.key[0]), U(claim->term), how);
+    broken_at(
+        judge, culprit, "leader-completeness", term, commit->row.key[0],
+        "node %d, the leader of term %llu, holds the committed entry %llu "
+        "of term %llu (%s by node %d) in its log | frame %llu shows that "
+        "the leader's entry %llu has term %llu%s",
+        leader->id, U(term), U(commit->row.key[0]), U(commit->term),
+        commit->frame != 0 ? "committed" : "applied",
+        judge->nodes[commit->place].id, U(claim->frame), U(claim->row.key[0]),
+        U(claim->term), how);
 }
 
 struct fact *entry_committed(struct judge *judge, int place, uint64_t frame,
@@ -141,6 +144,34 @@ uint64_t majority_index(const struct judge *judge, const struct term *term)
     return confirmed_index(judge, term, judge_quorum(judge) - 1);
 }
 
+const char *list_acknowledged(const struct judge *judge,
+                              const struct term *term,
+                              char text[ACKNOWLEDGED_MAX_TEXT])
+{
+    const char *separator = "";
+    int used = snprintf(
+        text, ACKNOWLEDGED_MAX_TEXT,
+        "its acknowledgements in term %llu were: ", U(term->number));
+
+    for (int i = 0; i < judge->count && used < ACKNOWLEDGED_MAX_TEXT; i++) {
+        size_t room = (size_t)(ACKNOWLEDGED_MAX_TEXT - used);
+
+        if (i == term->leader)
+            continue;
+        if (term->match_index[i] == 0)
+            used += snprintf(text + used, room, "%snode %d none", separator,
+                             judge->nodes[i].id);
+        else
+            used += snprintf(text + used, room, "%snode %d up to %llu",
+                             separator, judge->nodes[i].id,
+                             U(term->match_index[i]));
+        separator = ", ";
+    }
+    if (used >= ACKNOWLEDGED_MAX_TEXT)
+        memcpy(text + ACKNOWLEDGED_MAX_TEXT - 4, "...", 4);
+    return text;
+}
+
 uint64_t committable_index(const struct judge *judge, const struct term *term)
 {
     uint64_t majority = majority_index(judge, term);
@@ -163,11 +194,12 @@ void own_disk(struct judge *judge, const struct term *term, uint64_t index,
         node->synced > node->stood_issued ||
         confirmed_index(judge, term, judge_quorum(judge)) >= index)
         return;
-    broken(judge, node, "own-disk", term->number,
-           "node %d, the leader of term %llu, counts itself toward a majority "
-           "only after it has synced an entry of that term | %s, but had "
-           "completed no sync that it started after becoming a candidate",
-           node->id, U(term->number), how);
+    broken_at(
+        judge, node, "own-disk", term->number, index,
+        "node %d, the leader of term %llu, counts itself toward a majority "
+        "only after it has synced an entry of that term | %s, but had "
+        "completed no sync that it started after becoming a candidate",
+        node->id, U(term->number), how);
 }
 
 /* "If there exists an N such that N > commitIndex, a majority of matchIndex[i]
@@ -180,26 +212,28 @@ static void commit_quorum(struct judge *judge, const struct said *said,
     const struct node *node = &judge->nodes[said->from];
     uint64_t majority = majority_index(judge, term);
     int need = judge_quorum(judge);
+    char acknowledged[ACKNOWLEDGED_MAX_TEXT];
 
     if (said->commit <= node->known_commit)
         return;
     if (majority < said->commit)
-        broken(judge, node, "commit-quorum", said->term,
-               "node %d, the leader of term %llu, commits entry %llu only when "
-               "%d of %d nodes (itself included) have that entry | the leader "
-               "sent leader_commit %llu in frame %llu, when the highest entry "
-               "known to be on %d nodes was %llu",
-               node->id, U(said->term), U(said->commit), need, judge->count,
-               U(said->commit), U(said->frame), need, U(majority));
+        broken_at(
+            judge, node, "commit-quorum", said->term, said->commit,
+            "node %d, the leader of term %llu, commits entry %llu only when "
+            "%d of %d nodes (itself included) have that entry | the leader "
+            "sent leader_commit %llu in frame %llu, when %s",
+            node->id, U(said->term), U(said->commit), need, judge->count,
+            U(said->commit), U(said->frame),
+            list_acknowledged(judge, term, acknowledged));
     else if (committable_index(judge, term) < said->commit)
-        broken(
-            judge, node, "commit-own-term", said->term,
+        broken_at(
+            judge, node, "commit-own-term", said->term, said->commit,
             "node %d, the leader of term %llu, advances its commit index only "
             "after a majority has an entry of term %llu | the leader sent "
-            "leader_commit %llu in frame %llu, when a majority had "
-            "acknowledged only up to entry %llu, which is from an earlier term",
+            "leader_commit %llu in frame %llu, when a majority had only "
+            "earlier terms' entries; %s",
             node->id, U(said->term), U(said->term), U(said->commit),
-            U(said->frame), U(majority));
+            U(said->frame), list_acknowledged(judge, term, acknowledged));
 }
 
 /* commitIndex "increases monotonically" (Figure 2, State): what a node had
@@ -211,12 +245,13 @@ static void commit_kept(struct judge *judge, const struct said *said)
 
     if (node->stood_term == said->term && said->commit < node->stood_applied &&
         said->commit < said->last_index)
-        broken(judge, node, "commit-kept", said->term,
-               "node %d keeps a commit index of at least %llu, because it had "
-               "applied that entry before it became a candidate in term %llu | "
-               "the node sent leader_commit %llu in frame %llu",
-               node->id, U(node->stood_applied), U(said->term), U(said->commit),
-               U(said->frame));
+        broken_at(
+            judge, node, "commit-kept", said->term, node->stood_applied,
+            "node %d keeps a commit index of at least %llu, because it had "
+            "applied that entry before it became a candidate in term %llu | "
+            "the node sent leader_commit %llu in frame %llu",
+            node->id, U(node->stood_applied), U(said->term), U(said->commit),
+            U(said->frame));
 }
 
 void commits_sent(struct judge *judge, const struct said *said,

@@ -104,21 +104,19 @@ static void copy_text(char to[VIOLATION_MAX_TEXT], const char *from)
     to[len] = '\0';
 }
 
-void broken(struct judge *judge, const struct node *node, const char *rule,
-            uint64_t about, const char *text, ...)
+__attribute__((format(printf, 6, 0))) static void report(
+    struct judge *judge, const struct node *node, const char *rule,
+    uint64_t about, uint64_t entry, const char *text, va_list args)
 {
     char both[2 * VIOLATION_MAX_TEXT];
     struct violation *violation;
     char *bar;
-    va_list args;
 
     assert(rule_find(rule) != NULL);
     if (!judge->has_begun || !node->is_judged ||
         is_known(judge, node->id, rule, about))
         return;
-    va_start(args, text);
     vsnprintf(both, sizeof(both), text, args);
-    va_end(args);
     bar = strstr(both, " | ");
     assert(bar != NULL);
     *bar = '\0';
@@ -127,8 +125,29 @@ void broken(struct judge *judge, const struct node *node, const char *rule,
     violation->time_us = judge->now_us;
     violation->node = node->id;
     violation->rule = rule;
+    violation->entry = entry;
     copy_text(violation->expected, both);
     copy_text(violation->observed, bar + 3);
+}
+
+void broken(struct judge *judge, const struct node *node, const char *rule,
+            uint64_t about, const char *text, ...)
+{
+    va_list args;
+
+    va_start(args, text);
+    report(judge, node, rule, about, 0, text, args);
+    va_end(args);
+}
+
+void broken_at(struct judge *judge, const struct node *node, const char *rule,
+               uint64_t about, uint64_t entry, const char *text, ...)
+{
+    va_list args;
+
+    va_start(args, text);
+    report(judge, node, rule, about, entry, text, args);
+    va_end(args);
 }
 
 bool judge_found(struct judge *judge, struct violation *violation)

@@ -261,6 +261,11 @@ void broken(struct judge *judge, const struct node *node, const char *rule,
             uint64_t about, const char *text, ...)
     __attribute__((format(printf, 5, 6)));
 
+/* The same for a text that is about one entry, whose history a report shows. */
+void broken_at(struct judge *judge, const struct node *node, const char *rule,
+               uint64_t about, uint64_t entry, const char *text, ...)
+    __attribute__((format(printf, 6, 7)));
+
 static inline uint64_t higher(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
@@ -309,6 +314,13 @@ void leader_completeness(struct judge *judge, const struct fact *claim,
 /* The index that a majority has confirmed to the leader of a term, itself
  * counted; UINT64_MAX if it needs nobody. */
 uint64_t majority_index(const struct judge *judge, const struct term *term);
+
+/* Writes, for a sentence, what each follower's replies have told the leader of a
+ * term. Returns `text`. */
+#define ACKNOWLEDGED_MAX_TEXT 140
+const char *list_acknowledged(const struct judge *judge,
+                              const struct term *term,
+                              char text[ACKNOWLEDGED_MAX_TEXT]);
 
 /* The index up to which the leader of a term may commit: by a majority for an entry
  * of its own term, or because every node has the entry (section 5.4.2). */

@@ -37,7 +37,7 @@ def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
     lab, failure = reported(grade) or (None, None)
     if lab is None or failure is None or grade.interrupted or not lab.is_begun:
         return
-    if failure.world != SIM or failure.verdict.ran_away or \
+    if failure.culprit or failure.world != SIM or failure.verdict.ran_away or \
             any(run.compile_errors for run in lab.runs):
         return
     recipe = builder.recipes.get((lab.name, failure.stack))

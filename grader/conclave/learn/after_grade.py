@@ -74,7 +74,8 @@ def earlier_lab(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                 show_progress: Callable[[str], None]
                 ) -> Optional[Tuple[str, str]]:
     """A note on the first unfinished or failing step of the labs on which a
-    failed test has run, and the text after "Next:"."""
+    failed test has run, and the text after "Next:". If the report blames one
+    of those labs, only its steps count."""
     if failure.stack != OWN or not lab.is_begun or failure.kind == HUNTING or \
             len(stages_of(root / "labs", lab.folder)) < 2:
         return None
@@ -83,13 +84,15 @@ def earlier_lab(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     progress = Progress(root, submission, plan, lab.name)
     step = progress.itinerary.step_of(lab.name, tasks.checked_by(
         root / "labs" / lab.folder, failure.name, failure.part, failure.step))
+    blamed = failure.culprit or ""
     # With the whole solution at hand, the second run has cleared those labs.
     are_cleared = (root / "solution").is_dir() and \
         not passes_on_reference(lab, failure)
     if suspects.is_enabled() and not are_cleared:
         with contextlib.suppress(KeyboardInterrupt):  # The report still comes.
-            earlier_labs.check_until_first(progress, step, show_progress)
-    for first in earlier_labs.lacking(progress, step):
+            earlier_labs.check_until_first(progress, step, show_progress,
+                                           blamed)
+    for first in earlier_labs.lacking(progress, step, blamed):
         return (earlier_labs.note(progress, first),
                 f"{first.id} ({first.subject}). Run: {progress.command} "
                 f"TASK={first.id}")

@@ -10,9 +10,10 @@ from .progress import Progress
 from .route import Step
 
 
-def lacking(progress: Progress, step: Step) -> List[Step]:
-    """As far as the code and the known verdicts show, in the route's order."""
-    return [other for other in _needed(progress, step)
+def lacking(progress: Progress, step: Step, blamed: str = "") -> List[Step]:
+    """As far as the code and the known verdicts show, in the route's order.
+    `blamed` is the directory of the lab that a report blames, if any."""
+    return [other for other in _needed(progress, step, blamed)
             if _problem(progress, other)]
 
 
@@ -23,9 +24,10 @@ def note(progress: Progress, first: Step) -> str:
 
 
 def check_until_first(progress: Progress, step: Step,
-                      show_progress: Callable[[str], None]) -> None:
+                      show_progress: Callable[[str], None], blamed: str = ""
+                      ) -> None:
     """Runs checks of earlier labs until the first of lacking() is known."""
-    steps = _needed(progress, step)
+    steps = _needed(progress, step, blamed)
     tried: Set[str] = set(progress.skipped)
     while batch := _next_batch(progress, steps, tried):
         show_progress(f"checking your {batch[0].folder}; Ctrl-C skips this")
@@ -38,12 +40,13 @@ def check_until_first(progress: Progress, step: Step,
         tried.update(step.id for step in batch)
 
 
-def _needed(progress: Progress, step: Step) -> List[Step]:
+def _needed(progress: Progress, step: Step, blamed: str) -> List[Step]:
     """The grader replaces a lab that is not started, if it has a solution."""
     has_solution = (progress.root / "solution").is_dir()
     return [other for other in progress.itinerary.needed_by(step,
                                                             progress.steps)
-            if progress.code(other.folder).is_started or not has_solution]
+            if blamed in ("", other.folder)
+            and (progress.code(other.folder).is_started or not has_solution)]
 
 
 def _problem(progress: Progress, step: Step) -> str:

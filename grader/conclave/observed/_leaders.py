@@ -128,6 +128,7 @@ class LeaderChecks:
                         f"entry {act.index} of term {act.term}, which node "
                         f"{node} had applied: frame {frame.n} shows that the "
                         f"leader's entry {index} is from term {term}",
+                        act.index,
                     )
 
 

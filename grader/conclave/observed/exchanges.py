@@ -8,8 +8,9 @@ of the state, and everything else to the replay.
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
-from typing import Collection, Dict, List, Optional, Sequence, Tuple
+from typing import Collection, Dict, List, Optional, Sequence, Set, Tuple
 
 from .frames import Frame, Message, Method, known_messages, method_name
 from .history import listed
@@ -21,6 +22,9 @@ _MAX_FRAMES = 2000   # the last ones, in which to look for recent exchanges
 _RECENT_STEPS = 6    # an exchange before so many steps is not recent
 _SAME_TIME_US = 50   # a step that is noted so soon after a reply describes it
 _ANSWERS = {"REPLY": "REQUEST", "PONG": "PING"}
+_FRAMES = re.compile(r" \[frames? (\d+(?:, \d+)*)\]")
+_CIRCUMSTANCES = re.compile(
+    r"^[\d.]+ s  | to nodes? \d+(?:, \d+)*| \(last of \d+\)$")
 _KITS = {one for one in vars(Method).values() if isinstance(one, Message)}
 
 
@@ -175,6 +179,17 @@ def _line(same: Sequence[Exchange]) -> str:
             + (f" (last of {len(same)})" if len(same) > len(nodes) else "")
             + f" [frame{'s' if last.answer else ''} "
               f"{', '.join(map(str, last.numbers))}]")
+
+
+def frames_in(text: str) -> Set[int]:
+    """The numbers of the frames that some lines of _line() describe."""
+    return {int(number) for numbers in _FRAMES.findall(text)
+            for number in numbers.split(",")}
+
+
+def message_of(line: str) -> str:
+    """A line of _line() without its time, receivers, count and frames."""
+    return _CIRCUMSTANCES.sub("", _FRAMES.sub("", line))
 
 
 def last_requests(frames: Sequence[Frame], scripted: Collection[int],

@@ -81,6 +81,7 @@ class FailedRun:
     # What the failure says about itself:
     culprit: Optional[int] = None
     rule: str = ""                        # the id of the violated rule
+    entry: int = 0                        # the index that its violation names
     proof: Collection[int] = ()           # frame numbers
     subject: Tuple[str, int] = ("", 0)    # as the check named it
     is_about_reply: bool = False          # the wrong reply came at end_us

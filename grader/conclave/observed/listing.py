@@ -13,6 +13,7 @@ _COMPARED = 5000      # the last frames: alike ones are counted among them
 SHOWN_EVIDENCE = 8    # and the first ones of those that prove it
 _SHOWN_TERMS = 6      # of the entries in one message
 _NAMED = re.compile(r"\bframes? (\d+)")
+_LISTED = re.compile(r"[> ] *(\d+) +\d+\.\d+  ")
 
 Timed = Tuple[float, str]
 
@@ -53,6 +54,16 @@ def evidence_lines(frames: Sequence[Frame], proof: Iterable[int]) -> List[str]:
                      f"{describe(one)}"
                      + (f"  (one of {count} similar)" if count > 1 else ""))
     return lines
+
+
+def without_frames(lines: Sequence[str], numbers: Set[int]) -> List[str]:
+    """Removes some frames from the result of evidence_lines()."""
+    kept = []
+    for line in lines:
+        listed = _LISTED.match(line)
+        if not (listed and int(listed[1]) in numbers):
+            kept.append(line)
+    return kept
 
 
 def _kind(frame: Frame) -> Tuple[Any, ...]:

@@ -10,6 +10,7 @@ import itertools
 from typing import Iterable, List, Optional, Tuple
 
 from ..course.results import TestResult
+from ..observed import exchanges
 from .explanation import (_LAST_STEPS, LABEL_WIDTH, Fields, _events, _indented,
                           _last_events, fit, rows)
 
@@ -26,13 +27,22 @@ def add_to(full: Fields, test: TestResult, columns: int) -> None:
         full["fault"] = _indented([evidence.last_fault.strip()], width)
     if evidence.requests:
         full["requests"] = _indented(evidence.requests, width)
-        full["messages"] = _indented((line for line in evidence.messages
-                                      if line not in evidence.requests), width)
+        full["messages"] = other_messages(full, test, columns)
     for count in range(len(steps), _LAST_STEPS - 1, -1):
         if _height(full, columns) <= height:
             break
         kept = _last_events("steps", steps, count, evidence.fault_steps)
         full["steps"] = steps if kept == steps else [_OMITTED, *kept[1:]]
+
+
+def other_messages(shown: Fields, test: TestResult, columns: int) -> List[str]:
+    """The field `messages`, without what `requests` shows on this screen."""
+    text = _squeezed(shown.get("requests", ()))
+    known = {exchanges.message_of(line) for line in test.evidence.requests
+             if _squeezed([line]) in text}
+    return _indented((line for line in test.evidence.messages
+                      if exchanges.message_of(line) not in known),
+                     columns - LABEL_WIDTH)
 
 
 def fit_screen(full: Fields, test: TestResult, height: int, columns: int

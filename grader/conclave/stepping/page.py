@@ -94,10 +94,13 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
     lines = opening.named_lines([*test.suspects, *test.diagnosis, *test.disk],
                                 [one.path for one in program.sources])
     wrong, until_ms = page["wrong"], order.record_until_ms
+    evidence = test.evidence
     data = steps.record(steps.Request(
         replay=replay, graded=trial.binary, program=program, lines=lines,
         end_us=(wrong or page)["end_us"],
         has_waited=test.headline.waited, focus=wrong and wrong["focus"],
+        cause=(evidence.vote_us, evidence.wrong_voter)
+        if evidence.vote_us else None,
         until_us=None if until_ms is None else round(until_ms * 1000),
         linked=[(time_us, node) for time_us, node, _ in page["history"]]))
     return {**data, "command": test.replay + "".join(

@@ -37,6 +37,7 @@ class Request:
     end_us: int             # of the test
     has_waited: bool = False        # the test timed out
     focus: Optional[Event] = None   # where to open if no step was wrong
+    cause: Optional[Event] = None   # where to open even if one was
     until_us: Optional[int] = None  # where to open in any case
     linked: Sequence[Event] = ()
     lines: Sequence[Tuple[int, int]] = ()  # that the report names
@@ -109,6 +110,8 @@ def _focus(request: Request, run: Recording,
     if request.until_us is not None:
         return _step_at(
             upcalls, (min(request.until_us, request.end_us), None)), "asked"
+    if request.cause is not None:
+        return _step_at(upcalls, request.cause), "event"
     for step in run.steps:
         if step.copy and step.end != RETURNED:
             return step.number, "wrong"

@@ -179,8 +179,10 @@ static void on_violation(void *arg, const struct violation *violation)
     struct lines *lines = arg;
 
     begin(lines, 'V');
-    fprintf(lines->out, "%d %s %s | ", violation->node, violation->rule,
-            violation->expected);
+    fprintf(lines->out, "%d %s", violation->node, violation->rule);
+    if (violation->entry != 0)
+        fprintf(lines->out, "@%llu", (unsigned long long)violation->entry);
+    fprintf(lines->out, " %s | ", violation->expected);
     put_text(lines->out, violation->observed);
     /* The test hears of it only later, when the nodes have moved on. */
     if (!lines->has_violation)
