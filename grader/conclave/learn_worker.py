@@ -68,7 +68,7 @@ class JsonReport(Report):
         from .stepping import _annotations  # No verdict waits for this.
         if "debugger" in page:
             files = _annotations.of_run(cli.ROOT, page["debugger"])
-            labs = sorted(set(map(os.path.dirname, files)))
+            labs = sorted({name.partition("/")[0] for name in files})
             values = {"test": test.name, "files": files, "labs": labs}
         else:
             values = {"unrecorded": page["unrecorded"]}
