@@ -118,11 +118,17 @@ uint32_t values_text(struct values *values, const char *bytes, size_t len)
     struct value value = {.power = {1, 1}, .len_bytes = len};
     uint32_t *slot;
 
-    for (size_t i = 0; i < len; i++) {
-        for (int h = 0; h < 2; h++) {
+    for (size_t i = 0; i < len; i++)
+        for (int h = 0; h < 2; h++)
             value.hash[h] = plus(times(value.hash[h], bases[h]),
                                  (unsigned char)bytes[i] + 1u);
-            value.power[h] = times(value.power[h], bases[h]);
+    for (int h = 0; h < 2; h++) {
+        uint64_t square = bases[h];
+
+        for (size_t rest = len; rest > 0; rest /= 2) {
+            if (rest % 2 == 1)
+                value.power[h] = times(value.power[h], square);
+            square = times(square, square);
         }
     }
     slot = find(values, &value);

@@ -264,6 +264,11 @@ static const struct rule trials[] = {
     {SAFETY("restarts"), "a node starts again after a power failure",
      "labs/4-persistence/README.md, Task 2c",
      "Recovery must accept every state of the disk that a crash can leave."},
+    {SAFETY("damage-noticed"),
+     "a node never starts with damaged or missing entries",
+     "labs/4-persistence/README.md, Tasks 4a and 5b",
+     "The checksum must cover every byte of a batch. A bad batch is a torn "
+     "tail only if no later batch follows it, in any segment."},
     {SAFETY("applied-once"), "a command takes effect at most once",
      "Raft paper, section 8",
      "Check whether your code proposes the same command a second time."},

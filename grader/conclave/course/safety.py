@@ -6,15 +6,22 @@ from typing import Dict, Optional, Sequence
 
 from . import raft_rules
 from .discover import Course
-from .spec import SAFETY_SINCE, Lab, Test, _is_since
+from .spec import ANY_HARM_SINCE, EXPLORATION, SAFETY_SINCE, Lab, Test, _is_since
 
 # Rules that only a test can report, and the first kit with such a test.
-_FIRST_KIT = {"restarts": "1.13"}
+_FIRST_KIT = {"restarts": "1.13", "damage-noticed": "1.14"}
 
 
 def is_in_kit(version: Optional[str]) -> bool:
     """Whether a kit has the deduction. None is this kit."""
     return _is_since(version, SAFETY_SINCE)
+
+
+def runs_again(test: Test, version: Optional[str]) -> bool:
+    """Whether a test that an earlier deadline has paid for can still cause the
+    deduction. A randomized test does so only if it violates a safety rule."""
+    is_randomized = test.kind == EXPLORATION and not test.hidden
+    return test.safety or is_randomized and _is_since(version, ANY_HARM_SINCE)
 
 
 def percents(courses: Sequence[Course], chosen: Sequence[Course]

@@ -2,7 +2,8 @@
 
 The tests of its steps keep their points, and each check gets one unless it is
 advice. Tests that an earlier deadline paid for give no points again, but
-safety tests still decide the share for safety. syllabus.py applies this rule.
+safety tests and randomized tests still decide the share for safety. syllabus.py
+applies this rule.
 """
 
 from __future__ import annotations
@@ -51,5 +52,5 @@ def as_check(test: Test) -> Test:
 
 
 def for_safety_only(test: Test) -> Test:
-    """A safety test whose points an earlier deadline has given."""
+    """A test whose points an earlier deadline has given."""
     return test._with(points=0, paid_earlier=True, worlds=(SIM,))

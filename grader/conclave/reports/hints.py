@@ -38,7 +38,8 @@ _RULES_OF_LABS = {
         "commit-quorum", "commit-own-term", "commit-kept", "own-disk",
         "match-kept", "apply-order", "seen-commit", "applied-once", "invented",
         "match-true", "refusal-true", "confirmed"),
-    ("persistence",): ("power-cut", "restore-failed", "restarts"),
+    ("persistence",): ("power-cut", "restore-failed", "restarts",
+                       "damage-noticed"),
     ("kv",): ("state",)}
 
 

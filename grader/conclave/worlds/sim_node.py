@@ -66,6 +66,7 @@ class SimNode(Node):
         self._world = world
         self._how = "has ended"       # its latest end that nobody asked for
         self._end = sim_end.NodeEnd.KILLED  # the kind of that end
+        self.failed_restart = 0       # a life that ended during its recovery
         self.kills: List[Tuple[int, int, str]] = []  # see Scene.kills
 
     def launch(self, wall_offset_ms: int, rate: float) -> None:
@@ -183,4 +184,5 @@ class SimNode(Node):
             f"node {self.id} " + (observed if self.serves
                                   else at_its_start(observed)),
             hint=defect.hint, status=self._end.status, node=self.id,
-            at_start=not self.serves, looped=self._end.is_loop, defect=defect)
+            at_start=not self.serves, looped=self._end.is_loop, defect=defect,
+            violates="restarts" if self.failed_restart == self.lives else "")

@@ -65,7 +65,7 @@ void drive_disk(struct world *world, FILE *out, char **words, size_t len)
                 "error node %d is running: stop it before changing its disk\n",
                 id);
     } else {
-        judge_spoiled(world_judge(world, id), id);
+        world_spoil(world, id);
         is_done = strcmp(what, "put") == 0
                       ? disk_put(disk, words[2], words[3], len)
                       : disk_drop(disk, words[2]);

@@ -196,7 +196,8 @@ static void on_ended(void *arg, int id, enum world_end end, const char *how)
     char text[TRIAL_MAX_TEXT];
 
     snprintf(text, sizeof(text), "%s (%s)", how, copy->when);
-    run_fail_end(copy->c->run, NODE, end, text);
+    run_fail_end(copy->c->run, NODE, end, text,
+                 world_is_recovering(copy->world, NODE));
 }
 
 static void on_act(void *arg, int id, const char *what, uint64_t a, uint64_t b,

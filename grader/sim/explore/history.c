@@ -3,6 +3,7 @@
  */
 #include "history.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,11 +40,11 @@ struct history {
     uint32_t words;                /* that the store knows */
     struct said *said;             /* by number, minus 1 */
     uint64_t count;                /* of those */
-    uint64_t answers;              /* commands answered */
     uint64_t last_us;              /* the latest time given to anything */
     struct lin *lin;               /* those that are over */
     uint64_t *returns_us;          /* when those were answered */
-    char wrong[4 * TALK_MAX_TEXT]; /* an answer of a wrong shape, or "" */
+    char wrong[6 * TALK_MAX_TEXT]; /* see history_reject; or "" */
+    uint64_t wrong_us;             /* when that was */
 };
 
 struct history *history_new(struct world *world, uint64_t seed, uint32_t words)
@@ -67,11 +68,6 @@ void history_free(struct history *history)
     free(history);
 }
 
-uint64_t history_answers(const struct history *history)
-{
-    return history->answers;
-}
-
 uint64_t history_effort(const struct history *history)
 {
     uint64_t steps;
@@ -83,7 +79,7 @@ uint64_t history_effort(const struct history *history)
 
 /* Later than all before it: what is said after an answer did not overlap with it,
  * though no virtual time has passed. */
-static uint64_t now_us(struct history *history)
+uint64_t history_now_us(struct history *history)
 {
     uint64_t now = world_now_us(history->world);
 
@@ -220,19 +216,6 @@ static size_t room(const void *arg, uint64_t number)
     return MAX_COMMAND;
 }
 
-/* Some words as the Redis protocol writes them, behind what is there: how many
- * bytes there are then. */
-static size_t put_words(const char *const words[], size_t count, char *text,
-                        size_t used)
-{
-    used += (size_t)snprintf(text + used, MAX_COMMAND - used, "*%zu\r\n",
-                             count);
-    for (size_t i = 0; i < count; i++)
-        used += (size_t)snprintf(text + used, MAX_COMMAND - used,
-                                 "$%zu\r\n%s\r\n", strlen(words[i]), words[i]);
-    return used;
-}
-
 static size_t say(void *arg, uint64_t number, uint8_t *bytes)
 {
     static const char *const exec = "EXEC";
@@ -241,20 +224,19 @@ static size_t say(void *arg, uint64_t number, uint8_t *bytes)
     char others[2][MAX_KEY];
     const char *words[MAX_WORDS];
     size_t count = words_of(said, others, words);
-    char *text = (char *)bytes;
     size_t used = 0;
 
-    said->call_us = now_us(history);
+    said->call_us = history_now_us(history);
     said->is_open = true;
     if (!is_word(said, "MULTI"))
-        return put_words(words, count, text, 0);
-    used = put_words(words, 1, text, 0);
+        return talk_put_command(words, count, bytes);
+    used = talk_put_command(words, 1, bytes);
     for (size_t first = 1, i = 1; i <= count; i++)
         if (i == count || words[i][0] == ';') {
-            used = put_words(words + first, i - first, text, used);
+            used += talk_put_command(words + first, i - first, bytes + used);
             first = i + 1;
         }
-    return put_words(&exec, 1, text, used);
+    return used + talk_put_command(&exec, 1, bytes + used);
 }
 
 static uint32_t queued(const void *arg, uint64_t number)
@@ -280,23 +262,23 @@ static void print(const void *arg, uint64_t number, char text[TALK_MAX_TEXT])
 
 /* ---- Answers ----------------------------------------------------------- */
 
-/* Adds a command that is over, or that nobody will answer any more. */
-static int add(struct history *history, uint64_t number,
-               const struct reply *reply, uint64_t return_us)
+bool history_record(struct history *history, int client, uint64_t call_us,
+                    const char *const words[], size_t count,
+                    const struct reply *reply)
 {
-    const struct said *said = &history->said[number - 1];
-    char others[2][MAX_KEY];
-    const char *words[MAX_WORDS];
-    size_t count = words_of(said, others, words);
+    uint64_t return_us = reply != NULL ? history_now_us(history) : LIN_NEVER;
     struct lin_word request[MAX_WORDS];
     struct lin_word answer[2 * REPLY_WORDS];
     size_t told = 0;
     uint32_t at = lin_count(history->lin);
 
     for (size_t i = 0; i < count; i++)
-        request[i] = (struct lin_word){words[i], strlen(words[i]), LIN_TEXT};
+        request[i] = words[i] != NULL
+                         ? (struct lin_word){words[i], strlen(words[i]),
+                                             LIN_TEXT}
+                         : (struct lin_word){"nil", 3, LIN_NIL};
     for (size_t i = 0; reply != NULL && i < reply->count; i++) {
-        if (i > 0 && is_word(said, "MULTI"))
+        if (i > 0 && strcmp(words[0], "MULTI") == 0)
             answer[told++] = (struct lin_word){";", 1, LIN_TEXT};
         answer[told++] = (struct lin_word){
             reply->words[i].bytes, reply->words[i].len,
@@ -305,13 +287,37 @@ static int add(struct history *history, uint64_t number,
     history->returns_us = alloc_resize(history->returns_us,
                                        (at + 1) * sizeof(uint64_t));
     history->returns_us[at] = return_us;
-    return lin_add(history->lin, &(struct lin_call){.client = (int)number,
-                                                    .call_us = said->call_us,
+    return lin_add(history->lin, &(struct lin_call){.client = client,
+                                                    .call_us = call_us,
                                                     .return_us = return_us,
                                                     .request = request,
                                                     .request_count = count,
                                                     .answer = answer,
-                                                    .answer_count = told});
+                                                    .answer_count = told}) == 0;
+}
+
+void history_reject(struct history *history, const char *format, ...)
+{
+    va_list args;
+
+    if (history->wrong[0] != '\0')
+        return;
+    history->wrong_us = world_now_us(history->world);
+    va_start(args, format);
+    vsnprintf(history->wrong, sizeof(history->wrong), format, args);
+    va_end(args);
+}
+
+static bool add(struct history *history, uint64_t number,
+                const struct reply *reply)
+{
+    const struct said *said = &history->said[number - 1];
+    char others[2][MAX_KEY];
+    const char *words[MAX_WORDS];
+    size_t count = words_of(said, others, words);
+
+    return history_record(history, (int)number, said->call_us, words, count,
+                          reply);
 }
 
 static bool hear(void *arg, int node, uint64_t number,
@@ -327,21 +333,18 @@ static bool hear(void *arg, int node, uint64_t number,
         return false;
     }
     said->is_open = false;
-    history->answers++;
-    if (add(history, number, reply, now_us(history)) == 0 ||
-        history->wrong[0] != '\0')
+    if (add(history, number, reply))
         return true;
     print(history, number, text);
     reply_print(reply, answer);
-    snprintf(history->wrong, sizeof(history->wrong),
-             "node %d answered %s with %s", node, text, answer);
+    history_reject(history, "node %d answered %s with %s", node, text, answer);
     return true;
 }
 
 struct talk history_talk(struct history *history, uint32_t burst)
 {
-    return (struct talk){history, invent, say,   room,
-                         hear,    print,  burst, queued};
+    return (struct talk){history, invent, say,    room, hear,
+                         print,   burst,  queued, 0};
 }
 
 void history_ask_all(char *text, size_t size_bytes)
@@ -378,14 +381,14 @@ const char *history_judge(struct history *history, uint64_t *at_us)
 {
     const char *why;
 
-    *at_us = history->last_us;
+    *at_us = history->wrong_us;
     if (history->wrong[0] != '\0')
         return history->wrong;
     for (uint64_t number = 1; number <= history->count; number++) {
         const struct said *said = &history->said[number - 1];
 
         if (said->is_open && !only_reads(said))
-            add(history, number, NULL, LIN_NEVER);
+            add(history, number, NULL);
     }
     if (lin_check(history->lin, STEPS_MAX) != LIN_BAD)
         return NULL;

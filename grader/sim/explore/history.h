@@ -27,8 +27,18 @@ struct talk history_talk(struct history *history, uint32_t burst);
 /* Writes a GET of each key that there may be, and a PING behind them, NUL-ended. */
 void history_ask_all(char *text, size_t size_bytes);
 
-/* How many commands were answered. */
-uint64_t history_answers(const struct history *history);
+/* A time for a call or a reply. It is later than all that were returned before. */
+uint64_t history_now_us(struct history *history);
+
+/* Adds a command whose reply has just arrived, or (NULL) never will. A NULL word
+ * is nil. Returns false if that command never has such a reply. */
+bool history_record(struct history *history, int client, uint64_t call_us,
+                    const char *const words[], size_t count,
+                    const struct reply *reply);
+
+/* Says why the reply that has just arrived is wrong. The first such reply counts. */
+void history_reject(struct history *history, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 /* What judging it took: as many upcalls of a world as take as long. */
 uint64_t history_effort(const struct history *history);

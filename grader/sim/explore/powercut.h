@@ -17,12 +17,17 @@
 
 #define POWERCUT_LIMIT_US 20000000 /* for everything to come back */
 
+#define POWERCUT_RESTARTS                                                 \
+    "a node can restart from the data that it had synced before a power " \
+    "failure"
+
 /* Where the power is cut. */
 struct powercut {
     struct world *world;           /* whose disks are taken */
     const char *config;            /* that they were given */
     const struct witness *witness; /* of what was committed */
     uint64_t seed;                 /* of the second world */
+    bool checks_restarts;          /* see explore.h */
 };
 
 /* True: all came back. Else what did not. */

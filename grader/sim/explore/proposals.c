@@ -51,5 +51,5 @@ static void print(const void *arg, uint64_t number, char text[TALK_MAX_TEXT])
 
 struct talk proposals(struct witness *witness)
 {
-    return (struct talk){witness, invent, say, room, hear, print, 0, NULL};
+    return (struct talk){witness, invent, say, room, hear, print, 0, NULL, 0};
 }

@@ -57,10 +57,15 @@ size_t reply_read(const char *text, struct reply *reply)
     return (size_t)(at - text);
 }
 
-bool reply_is_lost(const struct reply *reply)
+bool reply_is_error(const struct reply *reply, const char *name)
 {
     return reply->count > 0 && reply->words[0].type == '-' &&
-           strncmp(reply->words[0].bytes, "LOST", 4) == 0;
+           strncmp(reply->words[0].bytes, name, strlen(name)) == 0;
+}
+
+bool reply_is_lost(const struct reply *reply)
+{
+    return reply_is_error(reply, "LOST");
 }
 
 void reply_print(const struct reply *reply, char text[REPLY_MAX_TEXT])

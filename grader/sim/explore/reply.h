@@ -30,6 +30,9 @@ struct reply {
  * hold words alone. */
 size_t reply_read(const char *text, struct reply *reply);
 
+/* Whether it is an error whose text starts with `name`. */
+bool reply_is_error(const struct reply *reply, const char *name);
+
 /* Whether it is an error that leaves open what became of the command. */
 bool reply_is_lost(const struct reply *reply);
 

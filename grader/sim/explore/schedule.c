@@ -67,6 +67,23 @@ void schedule_remove(struct schedule *schedule, const char *const verbs[],
     schedule->count = kept;
 }
 
+void schedule_remove_containing(struct schedule *schedule,
+                                const char *const texts[])
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < schedule->count; i++) {
+        size_t t = 0;
+
+        while (texts[t] != NULL &&
+               !strstr(schedule->actions[i].order, texts[t]))
+            t++;
+        if (texts[t] == NULL)
+            schedule->actions[kept++] = schedule->actions[i];
+    }
+    schedule->count = kept;
+}
+
 void schedule_copy(struct schedule *to, const struct schedule *from)
 {
     schedule_free(to);

@@ -47,6 +47,10 @@ const struct action *schedule_find(const struct schedule *schedule,
 void schedule_remove(struct schedule *schedule, const char *const verbs[],
                      uint64_t from_us, uint64_t to_us);
 
+/* Removes the actions that contain one of the texts. The list ends with NULL. */
+void schedule_remove_containing(struct schedule *schedule,
+                                const char *const texts[]);
+
 /* Makes one a copy of another. */
 void schedule_copy(struct schedule *to, const struct schedule *from);
 

@@ -15,6 +15,7 @@
 #include "child.h"
 #include "explore.h"
 #include "peers.h"
+#include "sizes.h"
 
 #define SHRINK_MAX_TRIALS 3000    /* candidates tried */
 #define SHRINK_MAX_EFFORT 2000000 /* of all: large clusters get fewer */
@@ -89,7 +90,8 @@ static bool is_of_the_end(const char *rule)
 {
     return strcmp(rule, "progress") == 0 || strcmp(rule, "calm") == 0 ||
            strcmp(rule, "commits") == 0 || strcmp(rule, "state") == 0 ||
-           strcmp(rule, "served") == 0 || strcmp(rule, "member") == 0;
+           strcmp(rule, "served") == 0 || strcmp(rule, "member") == 0 ||
+           strcmp(rule, "damage-noticed") == 0;
 }
 
 /* What has to stay: a cluster that is not started, or not healed in the end,
@@ -175,6 +177,32 @@ static void shorten_times(struct shrinking *s)
             ;
 }
 
+/* Halves the size or the number of the commands of a `propose`. */
+static bool try_smaller(struct shrinking *s, size_t at, bool halves_size)
+{
+    struct schedule candidate = {0};
+    char node[32];
+    unsigned count;
+    unsigned len;
+
+    if (sscanf(s->best.actions[at].order, "propose %31s %u %u", node, &count,
+               &len) != 3 ||
+        (halves_size ? len <= SIZES_SMALL_BYTES : count <= 1))
+        return false;
+    schedule_copy(&candidate, &s->best);
+    snprintf(candidate.actions[at].order, ACTION_MAX_BYTES, "propose %s %u %u",
+             node, halves_size ? count : count / 2,
+             halves_size ? len / 2 : len);
+    return try(s, &candidate);
+}
+
+static void shrink_proposals(struct shrinking *s)
+{
+    for (size_t i = 0; i < s->best.count; i++)
+        while (try_smaller(s, i, true) || try_smaller(s, i, false))
+            ;
+}
+
 /* A conversation's terms and logs can shrink too (peers.h). */
 static bool simplify(struct shrinking *s)
 {
@@ -233,6 +261,8 @@ int shrink_main(const struct code *code, int argc, char **argv)
     drop_the_rest(&s);
     while (drop_actions(&s))
         ;
+    if (plan.chapter != NULL)
+        shrink_proposals(&s);
     shorten_times(&s);
     shrink_start(&s);
     while (drop_actions(&s) || simplify(&s))

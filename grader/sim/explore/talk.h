@@ -11,6 +11,7 @@
 
 #define TALK_MAX_TEXT 100  /* bytes of a command in words, with its NUL */
 #define TALK_READER   (-2) /* a client that reads what was written lately */
+#define TALK_SURVEY   (-3) /* one that reads key number `len` (load_survey) */
 
 struct talk {
     void *arg; /* given to all of these */
@@ -37,6 +38,15 @@ struct talk {
 
     /* How many replies come before the answer (MULTI has some); NULL: none. */
     uint32_t (*queued)(const void *arg, uint64_t number);
+
+    /* The size of the largest value in a reply, if values can be large. */
+    size_t value_bytes;
 };
+
+/* These write a command, or one of its words, in the Redis protocol. They return
+ * the number of bytes, and add a NUL after them. */
+size_t talk_put_command(const char *const words[], size_t count,
+                        uint8_t *bytes);
+size_t talk_put_word(const char *word, uint8_t *bytes);
 
 #endif

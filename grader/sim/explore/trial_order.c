@@ -90,6 +90,7 @@ void trial_cut_power(struct run *run)
             &(struct powercut){.world = run->world,
                                .config = run->config,
                                .witness = run->witness,
+                               .checks_restarts = run->trial->checks_restarts,
                                .seed = run->trial->seed + run->result->cuts},
             &wrong))
         return;

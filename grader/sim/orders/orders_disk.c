@@ -21,7 +21,7 @@ static bool flip(const struct order *order, int id, const char *where)
     if (world_is_up(order->world, id))
         return order_refuse(
             order, "node %d is running: stop it before flipping a bit", id);
-    judge_spoiled(world_judge(order->world, id), id);
+    world_spoil(order->world, id);
     if (!disk_flip(world_disk(order->world, id), name, offset, bit))
         return order_refuse(order, "node %d has no durable bit %.60s", id,
                             where);

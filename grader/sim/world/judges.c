@@ -48,12 +48,14 @@ struct judge *world_judge(const struct world *world, int id)
 void world_judge_all(struct world *world, uint32_t election_min_ms,
                      double fastest_rate)
 {
+    world->has_raft = true;
     for (int i = 0; i < world->judge_count; i++)
         judge_begin(world->judges[i], election_min_ms, fastest_rate);
 }
 
 void world_recall(struct world *world, const struct world *before)
 {
+    world->has_raft = before->has_raft;
     for (int i = 0; i < world->judge_count; i++)
         judge_recall(world->judges[i], before->judges[i]);
 }

@@ -37,9 +37,12 @@ static long take_number(const char **at, const char *end, char kind)
 static enum waits look_at(const char *at, size_t len, bool has_groups)
 {
     const char *end = at + len;
+    const char *line_end = memchr(at, '\n', len);
     long words = take_number(&at, end, '*');
     bool is_known = false;
 
+    if (words < 0) /* An inline command is one line. */
+        return line_end != NULL && line_end + 1 < end ? WAITS_UNCLEARLY : WAITS;
     for (long i = 0; i < words; i++) {
         long size = take_number(&at, end, '$');
 
@@ -50,7 +53,7 @@ static enum waits look_at(const char *at, size_t len, bool has_groups)
                         memcmp(at, questions[q], (size_t)size) == 0;
         at += size + 2;
     }
-    if (at != end && words >= 0)
+    if (at != end)
         return WAITS_UNCLEARLY;
     return is_known && !(has_groups && words > 2) ? WAITS_FOR_STATE : WAITS;
 }
@@ -79,6 +82,9 @@ void questions_answered(struct client *client, const char *data, size_t len)
     if (client->waits == WAITS_FOR_STATE && is_answer)
         judge_answered(host->judge, host->id, host->world->now_us,
                        client->asked, client->asked_us);
+    /* The rest of a long reply must not pass for the reply to a later question. */
+    if (client->wants_room || data[len - 1] != '\n')
+        client->waits = WAITS_UNCLEARLY;
     if (client->waits != WAITS_UNCLEARLY)
         client->waits = WAITS_NOT;
 }

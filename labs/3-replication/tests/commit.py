@@ -215,6 +215,47 @@ async def match_starts_anew(c):
         check_applied_are(c, 1, [(first, b""), (first + 1, b"y"), (third, b"")])
 
 
+# The number of entries that the other leader puts into node 1's log after entry 1.
+# With 0, node 1 keeps its log, and node 2's log is replaced instead.
+_REPLACEMENTS = (3, 0, 1, 5)
+
+
+@test("A re-elected leader repairs a follower that once matched its log",
+      part="B", points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
+      needs="commits", seeds=len(_REPLACEMENTS), worlds=("sim",),
+      rule="Raft paper, Figure 2, State: nextIndex[] and matchIndex[] are "
+           "reinitialized after election")
+async def reelected_repairs(c: Cluster) -> None:
+    """Only node 2 acknowledges entries 2 to 4. Node 5 then becomes leader, and
+    replaces those entries on node 1 or on node 2. Node 1 is elected again, with
+    a log that is shorter than before, as long, or longer."""
+    seats, first = await led_with_seats(c)
+    two, three, four, five = seats
+    for command in b"a", b"b", b"c":
+        asyncio.ensure_future(c.cmd(1, "PROPOSE", command))
+        await stored(c, two, command)
+    await next_appends(c, two, 2)
+    for seat in seats:
+        seat.votes = False
+    count = _REPLACEMENTS[c.seed % len(_REPLACEMENTS)]
+    second = await take_over(c, five, 1, first, [(first + 1, b"y")] * count)
+    five.holding = True
+    three.most = four.most = None
+    if count:
+        c.note(f"node 5 replaces entries 2 to 4 on node 1, whose log now ends "
+               f"at entry {count + 1}")
+    else:
+        two.log[1:] = [(second, b"y")]
+        c.note("node 5 replaces entries 2 to 4 on node 2 with one entry")
+    third = await elect_again(c, (three, four), second)
+    await c.until(lambda: two.log[-1][0] >= third, limit_s=SOON_S,
+                  what=f"node 2 receives node 1's log, up to an entry of term "
+                       f"{third}",
+                  hint=f"What node 2 acknowledged in term {first} proves "
+                       "nothing now. Check that every election resets "
+                       "matchIndex to 0, and nextIndex to the end of the log.")
+
+
 SLOW_SYNC = {"heartbeat_ms": 60, "election_min_ms": 220, "election_max_ms": 400,
              "rpc_timeout_ms": 55, "store_sync_ms": 100}
 

@@ -10,7 +10,7 @@ from .words import COMPLETE, OLD_TERMS
 
 
 @exploration("Committed entries survive random faults, and commits resume",
-             part="D", points=2, seeds=150, plan="log", needs="agreement",
+             part="D", points=1, seeds=150, plan="log", needs="agreement",
              rule=COMPLETE)
 def swarm():
     """One to five nodes serve up to four clients. Clients may be idle, switch
@@ -32,6 +32,15 @@ def figure8_swarm():
     peers, or at the moment when the leader sends or commits. Former leaders
     are elected again, with old-term entries in their logs and outdated
     knowledge of their peers."""
+
+
+@exploration("Commands of any size survive faults that strike as they arrive",
+             part="D", points=1, seeds=100, plan="log-sizes", needs="agreement",
+             rule=COMPLETE)
+def random_sizes():
+    """Each seed adds to the faults of swarm about ten crashes and partitions,
+    each together with new commands. It also chooses the size of those commands,
+    from 32 bytes up to MAX_COMMAND_BYTES."""
 
 
 @exploration("Five nodes keep their committed entries under random faults",

@@ -10,7 +10,7 @@ from .words import KEPT
 
 
 @exploration("Committed entries survive random faults, including disk faults",
-             part="B", points=2, seeds=60, plan="disk",
+             part="B", points=1, seeds=60, plan="disk",
              needs="serves", rule=KEPT)
 def swarm():
     """This is lab 3's randomized fault test (the swarm test), with small log
@@ -50,3 +50,34 @@ def legal_followers():
     during a transfer, and node 1 takes newer snapshots or loses its leadership.
     Every chunk must hold the right bytes, and every follower must catch up after
     the faults stop."""
+
+
+@exploration("Logs of any size survive random power failures",
+             part="A", points=0, graded=False, seeds=100, plan="disk-power",
+             needs="serves", rule=KEPT)
+def random_power_failures():
+    """Each seed chooses the size of the segments, and the size of the commands,
+    from 32 bytes up to MAX_COMMAND_BYTES. Nodes lose power or are cut off just as
+    commands arrive, in addition to random network faults. No write is torn, and
+    no snapshot is taken."""
+
+
+@exploration("Logs of any size survive random disk faults",
+             part="A", points=0, graded=False, seeds=100, plan="disk-damage",
+             needs="serves", rule=KEPT)
+def random_disk_faults():
+    """This is random_power_failures with torn writes, and with disks that fill
+    up or fail. At the end, the test flips single bits in copies of a node's
+    files, before the log's last batch. The node must exit with an error message,
+    or recover its entries unchanged."""
+
+
+@exploration("Logs and snapshots of any size survive random disk faults",
+             part="B", points=1, seeds=100, plan="disk-snapshots",
+             needs="serves", rule=KEPT)
+def random_snapshots():
+    """Nodes take and send snapshots, while crashes and partitions strike just as
+    commands arrive. Each seed chooses the sizes of segments, chunks and commands,
+    up to MAX_COMMAND_BYTES. Writes are torn, and disks fill up or fail. At the
+    end, the test flips single bits in copies of a node's files. The node must
+    exit with an error message, or recover its entries unchanged."""
