@@ -1,153 +1,138 @@
 """Recognizes stray copies of the kit's labs, tests and sources.
 
-People and sync programs leave copies such as `1-rpc-backup` or `1-rpc copy`.
-A copy is ignored, and never removed. The sources in a student's lab directory
-are not examined here; see sources.py.
+People and sync programs leave copies such as `1-rpc-backup` or `co 2.c`. A copy
+is ignored, and never removed. Its name only says of which file it may be a
+copy: the two must also define the same lab, test or symbol, and share most of
+their lines. A student's lab code is in the grader's account of files instead.
 
 The Makefile runs this file as a script, so it imports nothing from the kit.
 """
 
 from __future__ import annotations
 
-import contextlib
+import fnmatch
 import functools
 import os
 import pathlib
 import re
-from typing import FrozenSet, Iterator, List, Sequence, Tuple
+from typing import Iterator, List, Sequence, Set, Tuple
 
 OWN_TESTS = "my-tests"
-_SEARCHED = ("handout", OWN_TESTS, *(f"grader/{name}" for name in (
+_SEARCHED = ("handout", "labs", OWN_TESTS, *(f"grader/{name}" for name in (
     "confine", "linear", "net", "proxy", "rules", "sim")))
-_LAB = re.compile(r"[0-9]+-[a-z]+")
-_DECLARED = re.compile(r"^(\w+)\.(?:app|below) *:?=", re.MULTILINE)
-# What follows the original's name. Only a copy has a mark of the first kind.
-_CERTAIN = re.compile(r"[ (].*|-[A-Z].*|.*conflict.*"
-                      r"|[-.](copy|old|orig|bak|backup)\b.*")
-_MARK = re.compile(r"[ (.-]|_?\d|_(copy|old|orig|bak|backup|base|local|remote)"
-                   r"(_?\d+)?$", re.IGNORECASE)
-_TEST = re.compile(r"^@.*?^(?:async )?def (\w+)", re.MULTILINE | re.DOTALL)
+_MARK = re.compile(r"[ (.-]|_?\d|_(copy|old|orig|bak|backup|base|local|remote)", re.I)
+_SAYS_COPY = re.compile(r"copy|old|orig|bak|backup|conflict|[ (]\d", re.I)
+_LAB = re.compile(r"^(\w+)\.(?:app|below) *:?=", re.M)
+# By a file's suffix: the tests or symbols that it defines.
+_DEFINITIONS = {
+    ".py": r"(?ms)^@[\w.]*(?:(?:test|exploration)\(|\(\s*f?[\"']).*?^(?:async )?def (\w+)",
+    ".c": r"(?m)^(?!static|extern|typedef|(?:struct|union|enum) \w+;|.*\bweak\b)"
+          r"\w[\w *]*?[ *](\w+)(?:\([^;{]*\{|(?:\[.*\])? *[=;])",
+    ".S": r"\.globa?l\s+(\w+)"}
 
 
 def glob(directory: pathlib.Path, pattern: str) -> List[pathlib.Path]:
     """A sorted glob without the copies, and without what they contain."""
-    found = []
-    for path in sorted(directory.glob(pattern)):
-        parent = str(directory)
-        for name in path.parts[len(directory.parts):]:
-            if _is_copy(parent, name):
-                break
-            parent += f"/{name}"
-        else:
-            found.append(path)
-    return found
+    @functools.lru_cache(maxsize=None)
+    def is_ignored(path: str) -> bool:
+        return len(path) > top and (is_ignored(os.path.dirname(path)) or bool(original_of(path)))
+
+    top = len(str(directory)) if directory.parts else 0
+    return [path for path in sorted(directory.glob(pattern)) if not is_ignored(str(path))]
 
 
 def find(root: pathlib.Path) -> List[str]:
     """Every copy that could be taken for a part of the kit."""
-    found = [f"{top}/{name}" for top in ("labs", "grader/conclave")
-             for name in _listing(f"{root}/{top}")
-             if _is_copy(f"{root}/{top}", name)]
-    tests = [f"labs/{lab}/tests" for lab in _listing(f"{root}/labs")
-             if f"labs/{lab}" not in found]
-    for top in (*_SEARCHED, *tests):
-        found += _copies_below(root, top)
-    return sorted(found)
+    found = [path for top in _SEARCHED for path in below(f"{root}/{top}")]
+    packages = f"{root}/grader/conclave"
+    found += filter(original_of, (f"{packages}/{name}" for name in _listing(packages)))
+    return sorted(os.path.relpath(path, root) for path in found)
+
+
+def below(directory: str) -> Iterator[str]:
+    """The copies in a directory and in its subdirectories."""
+    is_lab = os.path.exists(f"{directory}/lab.mk")
+    for name in _listing(directory):
+        path = f"{directory}/{name}"
+        if not (is_lab and name.endswith(".c")) and original_of(path):
+            yield path
+        elif "." not in name and name != "__pycache__" and not os.path.islink(path):
+            yield from below(path)
 
 
 def for_make(copies: Sequence[str]) -> str:
-    """Patterns for filter-out. make splits a name with a space, so the
-    Makefile has to reject those itself."""
-    return " ".join(f"{name} {name}/%" for name in copies
-                    if len(name.split()) == 1)
+    """Patterns for filter-out. The Makefile itself rejects a name with a space."""
+    return " ".join(f"{name} {name}/%" for name in copies if len(name.split()) == 1)
 
 
-def notes(copies: Sequence[str]) -> List[str]:
-    if not copies:
-        return []
-    what = "it looks like a copy" if len(copies) == 1 else \
-        "they look like copies"
-    return [f"Ignoring {', '.join(copies)}: {what}. Nothing was deleted."]
+def original_of(path: str) -> str:
+    """The file or directory of which `path` is a copy, or ""."""
+    directory, name = os.path.dirname(path) or ".", os.path.basename(path)
+    stem, suffix = os.path.splitext(name)
+    if suffix not in _DEFINITIONS:
+        stem, suffix = name, ""
+    if os.path.basename(directory) == "labs" and os.path.exists(f"{path}/lab.mk"):
+        return _original_lab(directory, name)
+    names = [stem[:mark.start()] + suffix for mark in _MARK.finditer(stem, 1)]
+    for other in *names, *(name[mark.end():] for mark in re.finditer("[ -]", stem)):
+        original = f"{directory}/{other}"
+        if other and os.path.exists(original) and _is_copy(path, original):
+            return original
+    return ""
 
 
-@functools.lru_cache(maxsize=None)
-def new_notes(root: pathlib.Path, build: str) -> List[str]:
-    """Like notes(), but only for copies that no earlier command has named."""
-    copies, record = find(root), root / build / "named-copies"
-    named = _text(str(record)).splitlines()
-    if copies != named:
-        with contextlib.suppress(OSError):
-            record.parent.mkdir(parents=True, exist_ok=True)
-            record.write_text("\n".join(copies), errors="surrogateescape")
-    return notes([name for name in copies if name not in named])
+def _original_lab(labs: str, name: str) -> str:
+    """A copy declares another directory's lab. With a new number, it is a new lab."""
+    declared = _LAB.findall(_text(f"{labs}/{name}/lab.mk"))
+    valid = re.fullmatch(r"(\d+)-([a-z]+)", name)
+    for other in [] if name.partition("-")[2] in declared and valid else _listing(labs):
+        found = re.fullmatch(r"(\d+)-([a-z]+)", other)
+        if found and found[2] in declared and (not valid or valid[1] == found[1]):
+            return f"{labs}/{other}"
+    return ""
 
 
-def _copies_below(root: pathlib.Path, top: str) -> Iterator[str]:
-    directory = f"{root}/{top}"
-    for name in _listing(directory):
-        if _is_copy(directory, name):
-            yield f"{top}/{name}"
-        elif "." not in name and name != "__pycache__" and \
-                not os.path.islink(f"{directory}/{name}"):
-            yield from _copies_below(root, f"{top}/{name}")
+def _is_copy(path: str, original: str) -> bool:
+    (names, lines), (other_names, other_lines) = _contents(path), _contents(original)
+    if names.isdisjoint(other_names) or _is_chosen(path, original):
+        return False
+    if names - other_names and not _SAYS_COPY.search(os.path.basename(path)):
+        return False  # It may be new work that began as a copy.
+    if path.endswith((".c", ".S")) and any(line[:3] == "#if" for line in lines ^ other_lines):
+        return False  # The compiler may see only one of the two definitions.
+    return 2 * len(lines & other_lines) > min(len(lines), len(other_lines))
 
 
-@functools.lru_cache(maxsize=8)
-def _lab_copies(labs: str, names: Tuple[str, ...]) -> FrozenSet[str]:
-    """A lab that only has an invalid name is not a copy: its author gets an
-    error message from course/discover.py."""
-    valid = [name for name in names if _LAB.fullmatch(name)]
-    copies = set()
-    for name in names:
-        declared = _DECLARED.findall(_text(f"{labs}/{name}/lab.mk"))
-        for other in valid:
-            number, _, lab = other.partition("-")
-            if name not in valid:
-                is_copy = lab in declared or other in name
-            else:
-                is_copy = name != other and lab in declared and \
-                    name.startswith(f"{number}-")
-            if is_copy and os.path.isdir(f"{labs}/{name}"):
-                copies.add(name)
-    return frozenset(copies)
-
-
-def _is_copy(directory: str, name: str) -> bool:
-    if directory.rpartition("/")[2] == "labs":
-        return name in _lab_copies(directory, _listing(directory))
-    if name.startswith("Copy of "):
-        return os.path.exists(f"{directory}/{name.removeprefix('Copy of ')}")
-    stem, dot, suffix = name.rpartition(".")
-    if suffix not in ("c", "h", "S", "py"):
-        stem, dot, suffix = name, "", ""
-    for mark in _MARK.finditer(stem, 1):
-        original = stem[:mark.start()] + dot + suffix
-        if not os.path.exists(f"{directory}/{original}"):
-            continue
-        is_certain = bool(_CERTAIN.fullmatch(stem, mark.start()))
-        if not suffix:
-            return is_certain and os.path.isdir(f"{directory}/{name}")
-        # A student may give any name to a second file of tests.
-        if is_certain and OWN_TESTS not in directory.split("/")[-2:] or \
-                _repeats(f"{directory}/{name}", f"{directory}/{original}"):
-            return True
+def _is_chosen(path: str, original: str) -> bool:
+    """Whether a lab.mk asks for this part of handout/, and not for the original."""
+    root, found, name = f"/{path}".rpartition("/handout/")
+    labs = os.path.join(root[1:], "labs")
+    other = original.rpartition("handout/")[2]
+    for lab in _listing(labs) if found else ():
+        for word in _text(f"{labs}/{lab}/lab.mk").split():
+            pattern = "/".join(word.split("/")[:name.count("/") + 1])
+            if fnmatch.fnmatchcase(name, pattern) and not fnmatch.fnmatchcase(other, pattern):
+                return True
     return False
 
 
-def _repeats(path: str, original: str) -> bool:
-    """Whether a file repeats a test of the original, or most of its code."""
-    text, other = _text(path), _text(original)
-    if path.endswith(".py"):
-        return not set(_TEST.findall(text)).isdisjoint(_TEST.findall(other))
-    lines = {line for line in other.splitlines() if len(line.strip()) > 8}
-    return 2 * len(lines & set(text.splitlines())) > len(lines)
+def _contents(path: str) -> Tuple[Set[str], Set[str]]:
+    """What a file or directory defines, and its lines. Headers and makefiles
+    collide by their names."""
+    names: Set[str] = set()
+    lines: Set[str] = set()
+    for file in [f"{top}/{name}" for top, _, files in os.walk(path) for name in files] or [path]:
+        suffix = os.path.splitext(file)[1]
+        if suffix in (*_DEFINITIONS, ".h", ".mk"):
+            text = _text(file)
+            lines.update(line for line in text.splitlines() if len(line) > 4)
+            names.update(re.findall(_DEFINITIONS[suffix], text) if suffix in _DEFINITIONS
+                         else [os.path.basename(file)])
+    return names, lines
 
 
-def _listing(directory: str) -> Tuple[str, ...]:
-    try:
-        return tuple(os.listdir(directory))
-    except OSError:
-        return ()
+def _listing(directory: str) -> List[str]:
+    return sorted(os.listdir(directory)) if os.access(f"{directory}/", os.R_OK) else []
 
 
 def _text(path: str) -> str:

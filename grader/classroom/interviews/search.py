@@ -234,12 +234,12 @@ class _Lab:
         self._restore()
         (self.folder / name).write_bytes(text.encode())
         grading.trials[0].binary.unlink(missing_ok=True)
-        salvage = builder.salvage
+        salvage, notes = builder.salvage, builder.account().notes()
         builder.salvage = copy.deepcopy(salvage)  # It remembers failed files.
         try:
             node = builder.node(self.lab, grading.labs, grading.submission,
                                 self.stack, [SIM])[SIM]
-            return node if builder.salvage.notes == salvage.notes else None
+            return node if builder.account().notes() == notes else None
         except NotBuilt:
             return None
         finally:

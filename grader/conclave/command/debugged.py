@@ -70,7 +70,8 @@ class Debugged:
             stack=stack, kit=kit,
             memory=LastFailures(ROOT / build_word(), submission.folder).memory)
         report.line(f"running {self.name}, seed {self.seed}")
-        print(built.builder.salvage.told(), end="", flush=True)
+        for line in built.builder.account().lines():
+            report.line(line)
         self.trial = built.trial
         self.test = self.trial.spec  # as in the kit that it is graded with
 

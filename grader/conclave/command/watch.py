@@ -19,7 +19,7 @@ from ..reports.explanation import short_path
 
 POLL_S = 0.2
 _SUFFIXES = (".c", ".h", ".py", ".scenario")
-_PATTERNS = "*", "*/*", f"../{own_tests.DIRECTORY}/*/*"
+_PATTERNS = "*", "*/*", "*/*/*.[ch]", f"../{own_tests.DIRECTORY}/*/*"
 _CLEAR_SCREEN = "\x1b[H\x1b[2J"
 
 Snapshot = Dict[pathlib.Path, Tuple[int, int, int]]

@@ -11,6 +11,7 @@ import textwrap
 from dataclasses import replace
 
 from ..common.failure import GRADER_ERROR, NOT_RUN, GraderError
+from ..course._file_account import Account
 from ..course.discover import Course, test_id
 from ..course.results import OWN, LabResult, Run, TestResult
 from ..course.spec import REAL, Test
@@ -40,7 +41,9 @@ class NodeGrading(Grading):
         super().__init__(order, report, run)
         self._command = command
         self.grade.submission = " ".join(command.argv)
-        self.grade.notes = []
+
+    def _account(self) -> Account:
+        return Account()  # No file of a submission is used.
 
     def build(self) -> None:
         self.report.live("building the grader's tools")

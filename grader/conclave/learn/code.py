@@ -18,6 +18,7 @@ from ..common import c_source
 from ..course import kit, releases, starters, tasks
 from ..course.places import Function
 from ..submissions import begun, design
+from ..submissions._places import in_subdirectories
 
 
 @functools.lru_cache(maxsize=256)
@@ -119,6 +120,11 @@ class LabCode:
     def missing(self) -> List[str]:
         """The skeleton's files that the student's code cannot do without."""
         absent = sorted(self._skeleton.keys() - self.files.keys())
+        if absent:  # The build explains a file that is only misplaced.
+            misplaced = {pathlib.PurePath(name).name
+                         for name in in_subdirectories(self._directory)}
+            absent = [file for file in absent if file not in misplaced
+                      and not (self._directory.parent / file).exists()]
         if absent and any(name.endswith(".c") for name in self.files) and \
                 design.is_own(self._root, self._folder, self._directory):
             return []

@@ -5,13 +5,10 @@ from __future__ import annotations
 import shlex
 from typing import Callable, List
 
-from basics import strays
-
 from ..course import maximum
 from ..reports.explanation import short_path
 from ..reports.summary import plural
 from ..submissions import reference
-from ..submissions.build import build_word
 from . import choices, earlier_labs, milestones, route
 from .progress import Progress
 from .route import Step
@@ -33,8 +30,6 @@ def _warnings(session: Session) -> List[Line]:
         lines.append(Line(
             f"You have not written {stubs}. Make sure that your code meets "
             "this step's goal in another way; later steps need it.", YELLOW))
-    for note in strays.new_notes(session.progress.root, build_word()):
-        lines.append(Line(note, YELLOW))
     if session.history_error:
         lines.append(Line(
             f"Cannot save a checkpoint in "

@@ -92,10 +92,10 @@ class Runner:
                bool(scenario.bug) and scenario.is_changed)
         if key not in self._builds:
             self._builds[key] = self._make(scenario)
-        salvage = self._builds[key].test.builder.salvage
-        errors = salvage.errors(lab.folder for lab in self.labs.values())
+        account = self._builds[key].test.builder.account()
+        errors = account.build_errors(account.compiler_output.splitlines())
         if errors:
-            raise NotBuilt("a file does not compile", errors)
+            raise NotBuilt("a file was not used as written", "\n".join(errors))
         return self._builds[key]
 
     def _make(self, scenario: Scenario) -> Build:

@@ -65,18 +65,16 @@ class Calls:
         self._declared: Set[File] = set()  # with all that libc declares
         self._lenient: Set[File] = set()   # calls what nothing declares
         self._plain: Set[File] = set()     # compiled as it is
-        self._notes: Dict[Tuple[str, str], str] = {}  # (stage, function)
+        # (stage, function) -> the file that calls it, and what follows its path
+        self.remarks: Dict[Tuple[str, str], Tuple[str, str]] = {}
+        self.undeclared_names: Set[Tuple[str, str]] = set()  # (stage, function)
         self._contents: Dict[File, bytes] = {}
         self.forbidden: List[str] = []     # one line about each barred call
-
-    @property
-    def notes(self) -> List[str]:
-        return list(self._notes.values())
 
     def forget(self, stage: str, names: Iterable[str]) -> None:
         """These are told of as missing."""
         for name in names:
-            self._notes.pop((stage, name), None)
+            self.remarks.pop((stage, name), None)
 
     def prelude(self, stage: str, name: str, content: bytes) -> bytes:
         """What a C file needs before its first line. The file itself must stay
@@ -116,10 +114,11 @@ class Calls:
             self._plain.add(one)
             return True
         for each in found:
-            where = f"{path}:{each['line']} calls {each['name']}()"
+            where = f":{each['line']} calls {each['name']}()"
             header = next((header for header, names in _C11.items()
                            if each["name"] in names.split()), "")
-            self._notes[one[0], each["name"]] = (
+            self.undeclared_names.add((one[0], each["name"]))
+            self.remarks[one[0], each["name"]] = one[1], (
                 f"{where} without #include <{header}.h>. The grader added the "
                 "header; add it yourself"
                 if header else
@@ -143,10 +142,10 @@ class Calls:
                        if found["name"] in calls.split())
         names[found["name"]] = found["why"].replace('"', "'") + more
         self._declared.add((stage, file))
-        place = f"{stage}/{file}{self._line_of((stage, file), found['name'])}"
-        self.forbidden.append(f"{place} {text}{more}")
-        self._notes[stage, found["name"]] = (
-            f"{place} {text}{more}. The node stops if it reaches this call")
+        call = f"{self._line_of((stage, file), found['name'])} {text}{more}"
+        self.forbidden.append(f"{stage}/{file}{call}")
+        self.remarks[stage, found["name"]] = (
+            file, f"{call}. The node stops if it reaches this call")
         return True
 
     def _line_of(self, file: File, function: str) -> str:

@@ -20,11 +20,12 @@ from typing import Dict, List, Tuple
 from basics import atomic, sources, strays
 
 from ..common.failure import GraderError, not_ours
-from ..course import discover, hand_in_warnings, kit, results
+from ..course import _kit_account, discover, hand_in_warnings, kit, results
+from ..course._file_account import Account
 from ..course.spec import SIM, Lab
-from . import begun, hunts, includes, older
+from . import begun, hunts, older
 from .build import Builder, NotBuilt, build_word
-from .stage_files import BadFile, read_regular
+from .stage_files import BadFile, Taken, read_regular
 from .submission import BadSubmission, Submission
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -39,9 +40,9 @@ def main() -> int:
         submission = Submission(folder, ROOT, labs, [])
         mine = [lab for lab in labs if submission.stage(lab) is not None]
         started = [lab for lab in mine if begun.is_begun(ROOT, submission, lab)]
-        said += submission.notes(mine)
-        said += hand_in_warnings.edited_kit(ROOT, {
-            f"{lab.folder}/{name}": content for lab in started
+        taken = submission.taken(mine)
+        edits = _kit_account.edits(ROOT, {
+            taken[lab.folder].path(name): content for lab in started
             for name, content in submission.files(lab).items()
             if name not in begun.untouched(ROOT, submission, lab)})
         written, unanswered = _written(folder, mine, started)
@@ -59,8 +60,9 @@ def main() -> int:
     except OSError as error:
         print(f"make submission: {error}. Nothing was packed.", file=sys.stderr)
         return 2
-    said += _check(path, labs, started)
-    for note in strays.notes(strays.find(ROOT)):
+    account, problems = _check(path, labs, started, taken)
+    said = [*Account((*account.entries, *edits)).notes(), *problems, *said]
+    for note in _kit_account.copies(ROOT).notes():
         print(note)
     for sentence in said:
         print(textwrap.fill(sentence, 79, initial_indent="Warning: ",
@@ -137,23 +139,25 @@ def _of_unknown_labs(folder: pathlib.Path, tests_load: bool = True
     return files, warnings
 
 
-def _check(path: pathlib.Path, labs: List[Lab], started: List[Lab]) -> List[str]:
-    """Warnings about the contents of the archive at `path`."""
-    said: List[str] = []
+def _check(path: pathlib.Path, labs: List[Lab], started: List[Lab], taken: Dict[str, Taken]
+           ) -> Tuple[Account, List[str]]:
+    """Builds the archive at `path`, which was packed from `taken`. Returns the
+    account of the files, and other warnings."""
     try:
         with tempfile.TemporaryDirectory(prefix="cv-run-") as run:
-            unpacked = pathlib.Path(run, "labs")
+            builder, unpacked = Builder(ROOT, pathlib.Path(run)), pathlib.Path(run, "labs")
             _unpack(path, unpacked)
             submission = Submission(unpacked, ROOT, labs, [])
             submission.origin = ROOT / "labs"
-            for lab in started:
-                said += includes.warnings(ROOT, ROOT / "labs" / lab.folder, submission.files(lab))
-            log, notes = _build(Builder(ROOT, pathlib.Path(run)), submission, labs, started)
+            log, problems = _build(builder, submission, labs, started)
     except (BadSubmission, GraderError, OSError) as error:
-        return [*said, f"The archive could not be checked: {error}"]
+        return (Account(tuple(entry for stage in taken.values() for entry in stage.entries)),
+                [f"The archive could not be checked: {error}"])
+    account = builder.account(taken)
+    log = (log + account.log).replace(str(unpacked), "labs").strip()
     if log:
-        print(log.replace(str(unpacked), "labs").rstrip())
-    return said + [note.replace(str(unpacked), "labs") for note in notes]
+        print(log)
+    return account, [problem.replace(str(unpacked), "labs") for problem in problems]
 
 
 def _unpack(path: pathlib.Path, into: pathlib.Path) -> None:
@@ -168,7 +172,7 @@ def _unpack(path: pathlib.Path, into: pathlib.Path) -> None:
 def _build(builder: Builder, submission: Submission, labs: List[Lab], mine: List[Lab]
            ) -> Tuple[str, List[str]]:
     """Builds each lab that no later one is built upon. Returns the compiler's
-    messages, and warnings."""
+    messages and a warning for each lab that does not build at all."""
     below = {name for lab in mine for name in lab.stages[:-1]}
     log, said = "", []
     if mine:
@@ -181,7 +185,7 @@ def _build(builder: Builder, submission: Submission, labs: List[Lab], mine: List
         except NotBuilt as error:
             said.append(f"{lab.title} does not build: {error.sentence}")
             log += error.messages
-    return log + builder.salvage.log, builder.salvage.notes + said
+    return log, said
 
 
 def _pack(submission: Submission, mine: List[Lab], path: pathlib.Path,

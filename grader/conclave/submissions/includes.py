@@ -11,12 +11,14 @@ import functools
 import os
 import pathlib
 import re
-from typing import Callable, Dict, Iterator, List, Mapping, Set, Tuple
+from typing import Callable, Dict, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
 
 from basics.manifest import MANIFEST, TODAY, read_manifest
+from basics.sources import is_source
 
 from ..common import c_source
 from ..course import kit
+from ._places import in_subdirectories
 
 Files = Mapping[str, bytes]
 _INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(["<])([^">\n]+)', re.M)
@@ -55,49 +57,65 @@ def errors(root: pathlib.Path, out: pathlib.Path, headers: pathlib.Path,
     return found
 
 
-def warnings(root: pathlib.Path, directory: pathlib.Path, files: Files
-             ) -> List[str]:
-    """One for each such line in `files`, which were packed from the lab in
-    `directory`. The compiler stops at the first one in each file."""
-    known = {*files, *_kit_headers(root)}
-    found = []
-    for name, content in files.items():
-        for line, included, is_quoted in _includes(content):
-            if included.rpartition("/")[2] in known:
-                continue
-            reason = why_missing(root, directory, included) if is_quoted \
-                else _other_case(included, known)
-            if reason:
-                found.append(f"{directory.name}/{name}:{line} includes "
-                             f"{included}, which official grading will not "
-                             f"find: {reason}.")
-    return found
+class Unreachable(NamedTuple):
+    """A file that exists, but that an #include does not reach."""
+
+    path: pathlib.Path
+    reason: str
 
 
-def why_missing(root: pathlib.Path, directory: pathlib.Path, included: str
-                ) -> str:
-    """Why the lab in `directory` cannot include a file; "" if unknown."""
-    own = set(os.listdir(directory)) if directory.is_dir() else set()
-    reason = _other_case(included, own | _kit_headers(root))
-    # Only a build can tell whether a path into another lab works.
-    if reason or included.startswith("../"):
-        return reason
-    if os.path.isfile(directory / included):
-        return ("only the .c and .h files directly in a lab's directory are "
-                "submitted")
-    for other in sorted(directory.parent.glob("[0-9]*-*")):
-        if os.path.isfile(other / included):
-            return (f"it is in {other.name}, and a lab sees only the kit's "
-                    "headers and its own")
-    return ""
-
-
-def _other_case(included: str, names: Set[str]) -> str:
+def unreachable(root: pathlib.Path, directory: pathlib.Path, included: str
+                ) -> Optional[Unreachable]:
+    """Finds the file that a failed #include of the lab in `directory` means."""
     name = included.rpartition("/")[2]
-    same = sorted(other for other in names if other.lower() == name.lower())
-    if not same or name in same:
-        return ""
-    return f"the file is named {same[0]}, and names are case-sensitive"
+    own = sorted(os.listdir(directory)) if directory.is_dir() else []
+    named = pathlib.Path(os.path.abspath(directory / included))
+    places = [named] if directory.absolute().parent.parent in named.parents else []
+    places += [directory / path for path in (*own, *in_subdirectories(directory))
+               if path.rpartition("/")[2] == name]
+    places += [other / name for other in (
+        directory.parent, *sorted(directory.parent.glob("[0-9]*-*")))]
+    for other in *own, *sorted(_kit_headers(root)):
+        if other != name and other.lower() == name.lower() and name not in own:
+            return Unreachable(directory / other,
+                               f"the file is named {other}, and names are case-sensitive")
+    for path in filter(os.path.isfile, places):
+        parent = path.absolute().parent
+        if path.is_symlink():
+            return Unreachable(path, "a symbolic link is not submitted")
+        if parent == directory.absolute() and is_source(name):
+            return Unreachable(path, "the compiler does not look for the file by that name")
+        if parent != directory.absolute() and parent.parent == directory.absolute().parent:
+            return Unreachable(path, f"it is in {parent.name}, and a lab sees only the kit's "
+                                     "headers and its own")
+        return Unreachable(path, "only the .c and .h files directly in a lab's directory are "
+                                 "submitted")
+    return None
+
+
+def why_missing(root: pathlib.Path, directory: pathlib.Path, included: str) -> str:
+    """Kit 1.13's name for the reason of unreachable(); "" if there is none."""
+    found = unreachable(root, directory, included)
+    return found.reason if found else ""
+
+
+def warnings(root: pathlib.Path, directory: pathlib.Path, files: Files) -> List[str]:
+    """Kit 1.13's sentences on the lines that unresolved() finds."""
+    return [f"{directory.name}/{name}:{line} includes {included}, which official grading will "
+            f"not find: {why_missing(root, directory, included)}."
+            for name, line, included in unresolved(root, files)
+            if why_missing(root, directory, included)]
+
+
+def unresolved(root: pathlib.Path, files: Files) -> Iterator[Tuple[str, int, str]]:
+    """The file, line and operand of each #include that names neither one of
+    `files` nor a header of the kit, and presumably none of the system."""
+    known = {*files, *_kit_headers(root)}
+    in_lower_case = {name.lower() for name in known}
+    for name, content in files.items():
+        for line, included, is_quoted in directives(content):
+            if included not in known and (is_quoted or included.lower() in in_lower_case):
+                yield name, line, included
 
 
 def _kit_headers(root: pathlib.Path) -> Set[str]:
@@ -107,7 +125,7 @@ def _kit_headers(root: pathlib.Path) -> Set[str]:
               for path in (root / "handout").glob(pattern))}
 
 
-def _includes(content: bytes) -> Iterator[Tuple[int, str, bool]]:
+def directives(content: bytes) -> Iterator[Tuple[int, str, bool]]:
     """The line and name of each #include, and whether it uses quotes."""
     code = c_source.without_comments(content.decode("utf-8-sig", "replace"))
     for found in _INCLUDE.finditer(code):
@@ -162,7 +180,7 @@ def _error_lines(root: pathlib.Path, sources: Files, extra: List[str]
         name = os.path.basename(path)
         places = [(source, line, included)
                   for source, content in sources.items()
-                  for line, included, _ in _includes(content)
+                  for line, included, _ in directives(content)
                   if os.path.basename(included) == name]
         # A macro may supply the name.
         source, line, included = (*places, (next(iter(sources)), 1, name))[0]

@@ -11,7 +11,7 @@ from __future__ import annotations
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import Dict, List, Mapping, Optional
+from typing import Callable, Dict, List, Mapping, Optional
 
 from ..common import c_source
 from . import design
@@ -53,7 +53,11 @@ class Missing:
     @property
     def sentence(self) -> str:
         """What is missing, and what to do about it."""
-        return _in_words(self.home, self.names)
+        return self.described(lambda path: path)
+
+    def described(self, shown: Callable[[str], str]) -> str:
+        """The sentence, with shown("1-rpc/rpc.c") for each path."""
+        return _in_words(self.home, self.names, shown)
 
 
 def all_of(text: str, root: pathlib.Path, stages: Stages) -> List[Missing]:
@@ -75,7 +79,7 @@ def all_of(text: str, root: pathlib.Path, stages: Stages) -> List[Missing]:
         groups, key=lambda one: (one.is_there, not one.file))]
 
 
-def _in_words(home: _Home, names: List[str]) -> str:
+def _in_words(home: _Home, names: List[str], shown: Callable[[str], str]) -> str:
     more = len(names) - 1
     it = "them" if more else "it"
     what = f"{names[0]}() is missing"
@@ -84,16 +88,16 @@ def _in_words(home: _Home, names: List[str]) -> str:
                 "missing")
     if home.is_own:
         return (f"{what}: the lab's interface requires {it}, but no file in "
-                f"{home.stage}/ defines {it}. Check the spelling, or add the "
+                f"{shown(home.stage + '/')} defines {it}. Check the spelling, or add the "
                 "definition")
     if not home.is_there:
-        return (f"{what}: {home.path} should define {it}, but the submission "
+        return (f"{what}: {shown(home.path)} should define {it}, but the submission "
                 "has no such file. Add your version, or the kit's skeleton "
                 "if you have not started it")
     if home.file:
-        return (f"{what}: {home.path} should define {it}, but does not. "
+        return (f"{what}: {shown(home.path)} should define {it}, but does not. "
                 "Check the spelling, or add the definition")
-    return (f"{what}: {home.caller} calls {it}, but no file defines {it}. "
+    return (f"{what}: {shown(home.caller)} calls {it}, but no file defines {it}. "
             "Check the spelling, or add the definition")
 
 

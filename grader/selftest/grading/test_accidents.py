@@ -36,7 +36,7 @@ class Accidents(unittest.TestCase):
         self.assertEqual(status, 0, output)
         for text in ("1-rpc/util.c:1 includes names.inc",
                      "1-rpc/util.c:2 includes Co.h", "util.c was left out",
-                     "Ignoring labs/1-rpc/tests/warmup 2.py"):
+                     "labs/1-rpc/tests/warmup 2.py was left out"):
             self.assertIn(text, " ".join(output.split()))
         self.assertNotIn("cv-run-", output)
         with tarfile.open(laptop.home / "build/submission.tar.gz") as archive:

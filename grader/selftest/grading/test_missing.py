@@ -17,7 +17,7 @@ from conclave.common import c_source
 from conclave.course import discover, kit, results
 from conclave.common import c_source
 from conclave.course.spec import REAL, SIM
-from conclave.submissions import missing, salvage
+from conclave.submissions import _accounting, missing, salvage, stage_files
 from conclave.submissions.build import Builder
 from conclave.submissions.submission import Submission
 
@@ -57,20 +57,17 @@ class Sentences(unittest.TestCase):
         for path in self.kits.glob("*.c"):
             shutil.copy(path, self.mine)
 
-    def test_a_header_that_is_spelled_with_other_capitals(self):
-        tried = salvage.Salvage(self.root)
-        tried.learn("labs/9-fake/other.c:3:10: fatal error: Fake.h: No such "
-                    "file or directory\n", {("9-fake", "other.c")},
-                    {"9-fake": self.mine})
-        self.assertIn("line 3: Fake.h: No such file or directory; the file "
-                      "is named fake.h, and", tried.notes[0])
-
     def test_a_file_that_was_handed_in_loose(self):
         tried = salvage.Salvage(self.root)
-        loose = self.root / "loose"
+        loose = self.mine.rename(self.root / "loose")
         tried.learn(f"{loose}/other.c:3:1: error: expected ';'\n",
                     {("9-fake", "other.c")}, {"9-fake": loose})
-        self.assertIn("does not compile: line 3: expected ';'", tried.notes[0])
+        account = _accounting.account(
+            self.root, {"9-fake": stage_files.take(loose, "labs/9-fake", {})},
+            {"9-fake": loose}, tried)
+        self.assertEqual(account.notes(), [
+            "labs/9-fake/other.c was left out, since it does not compile: line 3: "
+            "expected ';'. The grader filled the gap with the starter code."])
 
     def said(self, text):
         found = missing.all_of(text, self.root, {"9-fake": self.mine})
@@ -145,16 +142,16 @@ class Submissions(unittest.TestCase):
 
     def build(self, world):
         builder = Builder(ROOT, self.folder)
-        made = builder.node(
-            LAB, LABS, Submission(self.mine, ROOT, list(LABS.values()), []),
-            results.OWN, [world])[world]
+        submission = Submission(self.mine, ROOT, list(LABS.values()), [])
+        submission.shown = "labs"
+        made = builder.node(LAB, LABS, submission, results.OWN, [world])[world]
         self.assertTrue(made.is_file())
         made.rename(self.folder / "node")
-        return builder.salvage
+        return builder.account()
 
     def told(self, world):
         """What is said of it, though it builds."""
-        return "\n".join(self.build(world).notes)
+        return "\n".join(self.build(world).notes())
 
     def change(self, file, place, better):
         path = self.stage / file
@@ -168,18 +165,18 @@ class Submissions(unittest.TestCase):
             self.assertRegex(
                 self.told(world),
                 r"^\w+\(\) and \d+ more functions are missing: "
-                r"3-replication/applier\.c should define them, but the "
-                r"submission has no such file\. .* skeleton instead$")
+                r"labs/3-replication/applier\.c should define them, but the "
+                r"submission has no such file\. .* skeleton instead\.$")
 
     def test_a_file_that_does_not_compile_is_left_out_and_told_once(self):
         self.change("applier.c", r"(?m)^(\w.* \**)await_propose\(",
                     r"nonsense \1await_propose(")
         for world in (SIM, REAL):
-            salvage = self.build(world)
-            (note,) = salvage.notes
-            self.assertRegex(note, r"^3-replication/applier\.c was left out, "
+            account = self.build(world)
+            (note,) = account.notes()
+            self.assertRegex(note, r"^labs/3-replication/applier\.c was left out, "
                                    r"since it does not compile: line \d+: ")
-            self.assertRegex(salvage.told(), r"(?s)applier\.c:\d+:.*\n3-replic")
+            self.assertRegex(account.log, r"labs/3-replication/applier\.c:\d+:")
 
     def test_a_helper_that_does_not_compile_ends_who_calls_it(self):
         path = self.stage / "applier.c"
@@ -194,16 +191,17 @@ class Submissions(unittest.TestCase):
         (self.stage / "all.c").write_text('#include "applier.c"\n')
         shutil.copy(self.stage / "applier.c", self.stage / "Applier.c")
         for world in (SIM, REAL):
-            notes = sorted(self.build(world).notes)
+            notes = sorted(self.build(world).notes())
             self.assertEqual(len(notes), 2)
-            for name, note in zip(("Applier.c", "all.c"), notes):
-                self.assertRegex(note, f"^3-replication/{name} was left out: it "
-                                       r"defines \w+\(\), and so does 3-repl")
+            self.assertRegex(notes[0], r"^\S+/Applier\.c was left out because it is "
+                                       r"another version of \S+/applier\.c\. ")
+            self.assertRegex(notes[1], r"^\S+/all\.c was left out because "
+                                       r"\S+/all\.c:1 includes applier\.c, ")
 
     def test_a_main_of_the_students_own_is_left_out(self):
         (self.stage / "try.c").write_text("int main(void) { return 0; }\n")
-        self.assertEqual(self.told(REAL), "3-replication/try.c was left out: it "
-                         "defines main(), and so does the node itself")
+        self.assertRegex(self.told(REAL), r"\A\S+/try\.c was left out because "
+                                          r"\S+/try\.c:1 defines main\(\): .*\Z")
 
     def test_every_definition_of_a_skeleton_gives_way(self):
         for name, content in kit.originals(ROOT).items():
@@ -216,6 +214,15 @@ class Submissions(unittest.TestCase):
                                   salvage.weak(content).decode()))
             self.assertLessEqual(defined, weak, name)
 
+    def test_a_name_that_is_static_or_only_declared_is_not_called_missing(self):
+        (self.stage / "own.c").write_text(
+            "extern int level;\nint hidden(void), use(void);\n"
+            "int use(void) { return level + hidden(); }\n")
+        (self.stage / "other.c").write_text("\nstatic int hidden(void) { return 1; }\n")
+        self.assertCountEqual([entry.remedy for entry in self.build(SIM).needed], [
+            "Add `int level;` to one .c file, outside of any function.",
+            "Delete `static` at labs/3-replication/other.c:2."])
+
     def test_a_function_by_another_name(self):
         self.change("applier.c", r"(?m)^(\w.* \**)await_propose\(",
                     r"\1await_proposal(")
@@ -225,7 +232,7 @@ class Submissions(unittest.TestCase):
         for world in (SIM, REAL):
             self.assertRegex(
                 self.told(world),
-                r"^await_propose\(\) is missing: 3-replication/"
+                r"^await_propose\(\) is missing: labs/3-replication/"
                 r"applier\.c should define it, but does not\. ")
 
     def test_a_call_past_the_kit_is_told_as_such(self):
@@ -235,10 +242,10 @@ class Submissions(unittest.TestCase):
             "    return socket(AF_INET, SOCK_STREAM, 0) + open(\"x\", 0);\n}\n")
         self.assertRegex(
             self.told(SIM),
-            r"\A3-replication/past\.c:\d+ calls open\(\): it is not a "
+            r"\Alabs/3-replication/past\.c:\d+ calls open\(\): it is not a "
             r"permitted libc function .*; use disk.h to keep data\. "
             r"The node stops if it reaches this "
-            r"call\n3-replication/past\.c:\d+ calls socket\(\): ")
+            r"call\.\nlabs/3-replication/past\.c:\d+ calls socket\(\): ")
 
     def test_a_call_of_the_simulators_is_told_as_such(self):
         (self.stage / "past.c").write_text(
@@ -246,19 +253,19 @@ class Submissions(unittest.TestCase):
             "void past_kit(void)\n{\n    world_kill((void *)0, 1);\n}\n")
         self.assertRegex(
             self.told(SIM),
-            r"\A3-replication/past\.c:\d+ calls world_kill\(\): .* belongs "
+            r"\Alabs/3-replication/past\.c:\d+ calls world_kill\(\): .* belongs "
             r"to the simulator.*\Z")
 
     def test_a_call_past_the_kit_costs_what_hangs_on_it(self):
         self.change("applier.c", r"(?ms)^(\w[^\n]*\bawait_propose\(.*?\n\{)",
                     r'\1 system("true");')
         self.change("applier.c", r"\A", "#include <stdlib.h>\n")
-        salvage = self.build(SIM)
-        (note,) = salvage.notes
-        self.assertRegex(note, r"^3-replication/applier\.c:\d+ calls "
+        account = self.build(SIM)
+        (note,) = account.notes()
+        self.assertRegex(note, r"^labs/3-replication/applier\.c:\d+ calls "
                                r"system\(\): a node may not start "
                                r"processes\. The node stops")
-        self.assertRegex(salvage.log, r"\A\S*applier\.c\.o calls system.*\n\Z")
+        self.assertRegex(account.log, r"\A\S*applier\.c\.o calls system.*\n\Z")
 
     def test_a_name_that_others_have_is_left_out_whoever_has_it(self):
         """Parts of the kit in either world; libc's and libuv's that they call."""
@@ -269,10 +276,10 @@ class Submissions(unittest.TestCase):
                 f"#pragma GCC diagnostic ignored \"-Wmissing-prototypes\"\n"
                 f"int {name}(int, char **);\n"
                 f"int {name}(int a, char **b)\n{{\n    return a && b;\n}}\n")
-        notes = sorted(self.build(SIM).notes)
+        notes = sorted(self.build(SIM).notes())
         self.assertEqual(len(notes), len(names), notes)
         for name, note in zip(sorted(names), notes):
-            self.assertRegex(note, rf"^3-replication/{name}\.c was left out\W.* "
+            self.assertRegex(note, rf"^labs/3-replication/{name}\.c was left out\W.* "
                                    rf"defines {name}\(\)")
 
     @unittest.skipUnless(shutil.which("nm"), "nm is not installed")
@@ -281,7 +288,7 @@ class Submissions(unittest.TestCase):
         (self.stage / "own.c").write_text(
             "int epoll_pwait(int);\nint epoll_pwait(int a)\n{\n"
             "    return a;\n}\n")
-        self.assertEqual(self.build(REAL).notes, [])
+        self.assertEqual(self.build(REAL).notes(), [])
         shared = subprocess.run(["nm", "-D", "--defined-only",
                                  str(self.folder / "node")], check=True,
                                 stdout=subprocess.PIPE).stdout
@@ -299,9 +306,9 @@ class Submissions(unittest.TestCase):
             "void own(char *);\nvoid own(char *a)\n{\n    *a = 0;\n}\n")
         self.assertRegex(
             self.told(SIM),
-            r"\A3-replication/applier\.c:\d+ calls strdup\(\), which C11 "
-            r"does not declare: write #define _GNU_SOURCE [^\n]*\n3-replication/"
+            r"\Alabs/3-replication/applier\.c:\d+ calls strdup\(\), which C11 "
+            r"does not declare: write #define _GNU_SOURCE [^\n]*\nlabs/3-replication/"
             r"applier\.c:\d+ calls own\(\), which is not declared[^\n]*\n"
             r"3-replication/applier\.c:\d+ calls usleep\(\): it stops the "
             r"whole node; "
-            r"use await_sleep_us\. The node stops if it reaches this call\Z")
+            r"use await_sleep_us\. The node stops if it reaches this call\.\Z")

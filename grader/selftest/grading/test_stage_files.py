@@ -35,30 +35,30 @@ class Taken(unittest.TestCase):
             "rpc.c": "1", "my_helper.c": "2", "helper.c": "3",
             "u4f60u597d.c": "4", "UPPER.c": "5", "saved.c": "6", "_x.c": "7",
             "frame.c": "8", "two words.h": "9", "rpc_more.h": "10"})
-        self.assertEqual(len(notes), stage_files.MAX_NOTES)
+        self.assertEqual(len(notes), 9)
         self.assertTrue(all(" was taken as " in note for note in notes))
 
     def test_a_link_is_told(self):
         (self.folder / "link.c").symlink_to(self.folder / "rpc.c")
         self.assertEqual(self.take({"rpc.c": "x"}), ({"rpc.c": "x"}, [
-            "1-rpc/link.c was left out because it is a symbolic link: "
-            "replace it with the file"]))
+            "1-rpc/link.c was left out because it is a symbolic link. "
+            "Replace the link with the file."]))
 
     def test_bytes_that_are_no_text_are_read_as_latin_1(self):
         files, notes = self.take({"h\udce9lper.c": "x"})
         self.assertEqual((list(files), notes), (["helper.c"], [
-            "1-rpc/h\xe9lper.c was taken as helper.c"]))
+            "1-rpc/h\xe9lper.c was taken as helper.c."]))
 
     def test_what_was_saved_as_utf_16_is_read(self):
         for kind in ("utf-16", "utf-16-le", "utf-16-be"):
             (self.folder / "link.c").write_bytes("int é;\r\n".encode(kind))
             self.assertEqual(self.take({}), ({"link.c": "int é;\r\n"}, [
-                "1-rpc/link.c was saved as UTF-16, and converted to UTF-8"]))
+                "1-rpc/link.c was saved as UTF-16, and converted to UTF-8."]))
 
     def test_what_a_crash_has_filled_with_zeros_is_told(self):
         (self.folder / "link.c").write_bytes(b"int x;\nint " + bytes(99))
         self.assertRegex(self.take({})[1][0], "NUL bytes from line 2 on: it "
-                                              "is damaged$")
+                                              "is damaged.$")
 
     def test_lines_may_end_as_on_old_macs(self):
         (self.folder / "link.c").write_bytes(b"// x\rint x;\r")
@@ -70,21 +70,23 @@ class Taken(unittest.TestCase):
                                       "link.c": "same", "link (3).c": "same"})
         self.assertEqual(files, {"rpc.c": "new", "link.c": "same"})
         self.assertEqual(notes, [
-            "1-rpc/rpc (1).c was left out because rpc.c also exists; if this "
-            "file is newer, rename it to rpc.c"])
+            "1-rpc/rpc (1).c was left out because 1-rpc/rpc.c also exists. If it is "
+            "the version that you want, run `mv '1-rpc/rpc (1).c' 1-rpc/rpc.c`. "
+            "Otherwise delete it."])
 
     def test_of_copies_alone_the_last_counts(self):
         files, notes = self.take({"rpc (2).c": "new", "rpc (1).c": "old",
                                       "rpc (10).c": "newest"})
         self.assertEqual(files, {"rpc.c": "newest"})
-        self.assertEqual(notes[-1], "1-rpc/rpc (10).c was taken as rpc.c")
+        self.assertEqual(notes[0], "1-rpc/rpc (10).c was taken as rpc.c.")
         self.assertEqual(len(notes), 3)
 
     def test_an_edited_header_is_replaced_and_told(self):
         files, notes = self.take({"rpc.h": "edited", "rpc.c": "x"})
         self.assertEqual(list(files), ["rpc.c"])
         self.assertRegex(notes[0], r"^1-rpc/rpc\.h was replaced by the kit's")
-        for same in ("the kit's", "the kit's\r\n", "\ufeffthe kit's\n"):
+        for same in ("the kit's", "the kit's\r\n", "\ufeffthe kit's\n",
+                     "/* mine */ the\n    kit's"):
             self.assertEqual(self.take({"rpc.h": same})[1], [])
 
     def test_files_in_deeper_folders_are_told(self):
@@ -92,8 +94,8 @@ class Taken(unittest.TestCase):
                                       "build/x.c": "", ".git/x.c": ""})
         self.assertEqual(list(files), ["rpc.c"])
         self.assertEqual(notes, [
-            "1-rpc/old/rpc.c was left out: only files directly in 1-rpc/ are "
-            "compiled"])
+            "1-rpc/old/rpc.c was left out because only files directly in 1-rpc/ are "
+            "compiled. To use such a file, move it to 1-rpc/."])
 
     def test_backups_and_others_are_nobodys(self):
         files, notes = self.take({"rpc.c~": "", ".rpc.c.swp": "",

@@ -15,7 +15,7 @@ from unittest import mock
 
 from basics import manifest, strays
 from conclave.common import browser
-from conclave.course import kit
+from conclave.course import _kit_account, kit
 from conclave.submissions import includes
 from packing import tracked
 from paths import ROOT
@@ -40,8 +40,8 @@ class Strays(Scratch):
     REAL = {"labs/1-rpc/lab.mk": "rpc.app := apps/rpc/*.c\n",
             "labs/1-rpc/tests/warmup.py": TEST.format("echo"),
             "labs/1-rpc/tests/warmup2.py": TEST.format("other"),
-            "labs/12-hunt/parts.py": "",
-            "labs/50-mine/lab.mk": "mine.below := rpc\n",
+            "labs/12-hunt/parts.py": TEST.format("part"),
+            "labs/50-mine/lab.mk": "mine.app := apps/rpc-mine/*.c\n",
             "labs/51-bad-name/lab.mk": "bad-name.below := rpc\n",
             "handout/runtime/co.c": CODE,
             "handout/runtime/co_backup.c": "int something_else;\n",
@@ -79,13 +79,21 @@ class Strays(Scratch):
     def test_the_kit_has_none(self):
         self.assertEqual(strays.find(ROOT), [])
 
-    def test_each_is_named_once(self):
-        new_notes = strays.new_notes.__wrapped__  # as in a new process
-        self.assertIn("labs/1-rpc copy, ", new_notes(self.top, "build")[0])
-        self.assertEqual(new_notes(self.top, "build"), [])
-        self.write({"handout/runtime/co 3.c": ""})
-        self.assertRegex(new_notes(self.top, "build")[0],
-                         "^Ignoring handout/runtime/co 3.c: ")
+    def test_each_is_named_with_its_original(self):
+        self.write({"course/1-rpc/tests.py": TEST.format("ours"),
+                    "course/1-rpc/tests-old.py": TEST.format("ours")})
+        notes = _kit_account.copies(self.top, [self.top / "course"]).notes()
+        self.assertEqual(len(notes), len(self.copies) + 1)
+        for copy, original in (("labs/1-rpc copy", "labs/1-rpc"),
+                               ("course/1-rpc/tests-old.py", "course/1-rpc/tests.py")):
+            self.assertIn(f"{self.top / copy} was left out because it is a copy of "
+                          f"{self.top / original}.", " ".join(notes))
+
+    def test_a_collision_with_a_file_that_is_no_copy_is_left_to_be_reported(self):
+        self.write({
+            "handout/runtime/co-bak.c": "int variable_1;\n" + CODE.replace("variable", "other"),
+            "my-tests/1-rpc/test3.py": TEST.format("first") + TEST.format("new")})
+        self.assertCountEqual(strays.find(self.top), self.copies)
 
     def test_make_ignores_them(self):
         for name in "Makefile", "grader/words.mk", "handout/older/older.mk", \

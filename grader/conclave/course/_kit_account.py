@@ -1,0 +1,75 @@
+"""Accounts for the files outside a submission: edits of the kit, and stray copies."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import re
+from typing import Dict, Iterable, List, Mapping, Optional, Set
+
+from basics import strays
+
+from . import kit
+from ._file_account import Account, Entry, Use, listed
+
+_INCLUDE = re.compile(rb'^[ \t]*#[ \t]*include[ \t]*["<]([^">]+)', re.M)
+
+
+def shown(path: os.PathLike[str] | str) -> str:
+    """A path relative to the working directory, if it is inside it."""
+    relative = os.path.relpath(path)
+    return os.fspath(path) if relative.startswith("..") else relative
+
+
+def copies(root: Optional[pathlib.Path], test_directories: Iterable[pathlib.Path] = ()
+           ) -> Account:
+    """The ignored copies in the kit at `root`, and in some directories of tests."""
+    paths = [f"{root}/{name}" for name in strays.find(root)] if root else []
+    for directory in test_directories:
+        paths += strays.below(str(directory))
+    entries = []
+    for path in dict.fromkeys(paths):
+        original = shown(strays.original_of(path))
+        entries.append(Entry(
+            shown(path), Use.LEFT_OUT, f"it is a copy of {original}",
+            f"Move any new work from it into {original}, and then delete it."))
+    return Account(tuple(entries))
+
+
+def edits(root: pathlib.Path, sources: Mapping[str, bytes]) -> List[Entry]:
+    """A local grade uses an edited file of the kit, but official grading never
+    does. `sources` are the student's files, by their paths."""
+    entries = []
+    for name in kit.edited_names(root):
+        path = shown(root / name)
+        reason = f"{path} was edited locally; official grading uses the original"
+        remedy = "Restore the original, and grade again to see your real score."
+        users = _includers(root, sources, os.path.basename(name)) if name.endswith(".h") else []
+        if users:
+            reason += f", so code that needs your edit will not compile there ({listed(users)})"
+            remedy = f"Move your declarations to a header in your lab's directory. {remedy}"
+        entries.append(Entry(path, Use.USED, reason, remedy))
+    return entries
+
+
+def _includers(root: pathlib.Path, sources: Mapping[str, bytes],
+               header: str) -> List[str]:
+    """The C files that include a header, directly or through other headers."""
+    headers = {path.name: path.read_bytes()
+               for top in ("handout", "labs")
+               for path in (root / top).rglob("*.h")
+               if "older" not in path.parts and path.is_file()}
+    includes: Dict[str, Set[str]] = {
+        name: _included(content) for name, content in headers.items()}
+    reaching = {header}
+    while True:
+        more = {name for name in includes if includes[name] & reaching}
+        if more <= reaching:
+            return [name for name, content in sources.items()
+                    if name.endswith(".c") and _included(content) & reaching]
+        reaching |= more
+
+
+def _included(source: bytes) -> Set[str]:
+    return {name.decode(errors="replace").rpartition("/")[2]
+            for name in _INCLUDE.findall(source)}
