@@ -70,9 +70,10 @@ class Agreement(unittest.TestCase):
                 *grade.labs, os.path.dirname(grade.replay),
                 bake_off.parser().parse_args(["class", *option]).lab,
                 os.path.dirname(debug._parser().parse_args([test]).what),
+                demo._parser().parse_args(option).lab,
                 play._options(option).lab, *soak._parse([name]).names,
                 *coverage._parse([name]).names,
-                authoring._without_deadline(["check", name])[1]], ["kv"] * 8)
+                authoring._without_deadline(["check", name])[1]], ["kv"] * 9)
         for name in "kv.zip", "rpc.c", "labs/5-kv/kv.h":
             self.assertEqual(options.parse([name]).labs, [name])
         with self.assertRaisesRegex(course_file.BadCourse, "early, kv.late"):
