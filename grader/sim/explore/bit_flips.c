@@ -10,7 +10,7 @@
 #include "trial_run.h"
 
 #define FLIPS_CHANCE 0x666c6970 /* names the random stream */
-#define FLIPS        3          /* per seed, each in a copy of its own */
+#define FLIPS        4          /* per seed, each in a copy of its own */
 #define TRIES        400        /* to find a byte for one */
 #define SAME_BYTES   64         /* from that byte on, which must not change */
 #define SYNC_US      300000     /* much longer than a healthy sync takes */
@@ -253,7 +253,7 @@ void bit_flips_check(struct run *run)
     rng_init(&chance, run->trial->seed, FLIPS_CHANCE, 0, 0);
     if (extend_log(run, victim, term))
         for (int i = 0; i < FLIPS && !run_is_over(run); i++) {
-            struct flip flip = draw_flip(before, disk, &chance, i > 0);
+            struct flip flip = draw_flip(before, disk, &chance, i % 2 == 1);
 
             if (flip.file != NULL)
                 try_flip(run, victim, last_index, &flip);

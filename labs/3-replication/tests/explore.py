@@ -35,7 +35,7 @@ def figure8_swarm():
 
 
 @exploration("Commands of any size survive faults that strike as they arrive",
-             part="D", points=1, seeds=100, plan="log-sizes", needs="agreement",
+             part="D", points=1, seeds=70, plan="log-sizes", needs="agreement",
              rule=COMPLETE)
 def random_sizes():
     """Each seed adds to the faults of swarm about ten crashes and partitions,

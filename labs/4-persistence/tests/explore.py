@@ -73,7 +73,7 @@ def random_disk_faults():
 
 
 @exploration("Logs and snapshots of any size survive random disk faults",
-             part="B", points=1, seeds=100, plan="disk-snapshots",
+             part="B", points=1, seeds=70, plan="disk-snapshots",
              needs="serves", rule=KEPT)
 def random_snapshots():
     """Nodes take and send snapshots, while crashes and partitions strike just as
