@@ -219,8 +219,9 @@ def _changes(session: Session) -> List[Line]:
     with contextlib.suppress(OSError):
         last = session.history.last_done(step)
         if last:
+            labs = short_path(session.progress.submission)
             changed = [name for one in session.history.changes(last, step)
-                       for name in one.functions or [one.name]]
+                       for name in one.functions or [f"{labs}/{one.name}"]]
             if changed:
                 return _field("changed", f"since {last.step} was done: "
                               + _some(changed, _MAX_CHANGED))
