@@ -190,14 +190,24 @@ static void on_violation(void *arg, const struct violation *violation)
     lines->has_violation = true;
 }
 
+static void put_end(struct lines *lines, int id, enum world_end end,
+                    const char *how)
+{
+    if (end >= END_FATAL && world_is_recovering(lines->world, id)) {
+        begin(lines, 'J');
+        fprintf(lines->out, "%d\n", id);
+    }
+    begin(lines, 'X');
+    fprintf(lines->out, "%d %s ", id, world_end_name(end));
+    put_text(lines->out, how);
+}
+
 static void on_ended(void *arg, int id, enum world_end end, const char *how)
 {
     struct lines *lines = arg;
 
     lines->is_awaited = true;
-    begin(lines, 'X');
-    fprintf(lines->out, "%d %s ", id, world_end_name(end));
-    put_text(lines->out, how);
+    put_end(lines, id, end, how);
 }
 
 void lines_crashed(struct lines *lines, int id, enum world_end end,
@@ -205,9 +215,7 @@ void lines_crashed(struct lines *lines, int id, enum world_end end,
 {
     if (lines->world == NULL)
         return;
-    begin(lines, 'X');
-    fprintf(lines->out, "%d %s ", id, world_end_name(end));
-    put_text(lines->out, how);
+    put_end(lines, id, end, how);
     fflush(lines->out);
 }
 
