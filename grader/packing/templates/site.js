@@ -11,9 +11,9 @@ window.addEventListener("keydown", (event) => {
   if (scrolls || isShortcut && !hasShortcuts()) event.stopPropagation();
 }, true);
 
-const toggle = document.getElementById("mdbook-sidebar-toggle");
-if (toggle) {
-  // The theme's toggle is a label, which takes no focus and no ARIA state.
+/** The theme's toggles are labels and anchors, which the keyboard cannot press.
+ * @param {HTMLElement} toggle */
+function makeButton(toggle) {
   toggle.setAttribute("role", "button");
   toggle.tabIndex = 0;
   toggle.addEventListener("keydown", (event) => {
@@ -23,6 +23,22 @@ if (toggle) {
     }
   });
 }
+
+const sidebarToggle = document.getElementById("mdbook-sidebar-toggle");
+if (sidebarToggle) makeButton(sidebarToggle);
+
+// The theme adds the folds of the page's own headings while it loads.
+window.addEventListener("load", () => {
+  for (const fold of document.querySelectorAll("a")) {
+    const item = fold.closest("li");
+    if (!item || !fold.matches(".chapter-fold-toggle")) continue;
+    const update = () => fold.setAttribute("aria-expanded", String(item.matches(".expanded")));
+    new MutationObserver(update).observe(item, { attributeFilter: ["class"] });
+    update();
+    fold.ariaLabel = `Contents of ${fold.previousElementSibling?.textContent}`;
+    makeButton(fold);
+  }
+});
 
 document.getElementById("mdbook-searchbar")?.setAttribute("aria-label", "Search");
 

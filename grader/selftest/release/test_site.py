@@ -221,6 +221,11 @@ class Site(unittest.TestCase):
         page.run("document.querySelector('[name=shortcuts]').click()")
         access.press(page, "s")
         page.until(is_searching)
+        page.size(1366, 768)
+        page.open(f"{self.top.as_uri()}/files/handout/runtime/event.h.html")
+        access.tab_to(page, '[aria-label="Contents of Lab 1: RPC"]')
+        access.press(page, "Enter")
+        self.assertTrue(access.has_focus(page, "[aria-expanded=true]"))
         self.assertEqual(access.axe_violations(page), [])
 
     def test_it_follows_the_course_file(self):

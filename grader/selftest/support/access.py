@@ -14,7 +14,9 @@ _AXE_RUN = """axe.run({runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa"],
 _COLORS = """
   const mixer = new OffscreenCanvas(1, 1)
     .getContext("2d", {willReadFrequently: true});
-  const blend = (layers) => {
+  const blends = {};
+  const blend = (layers) => blends[layers] ??= paintLayers(layers);
+  const paintLayers = (layers) => {
     for (const [color, alpha] of [["white", 1], ...layers]) {
       Object.assign(mixer, {fillStyle: color, globalAlpha: alpha});
       mixer.fillRect(0, 0, 1, 1);

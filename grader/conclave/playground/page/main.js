@@ -142,6 +142,7 @@ const buttons = {
   edit() {
     byId("edit").ariaPressed = String(byId("editor").hidden);
     byId("editor").hidden = !byId("editor").hidden;
+    byId("editor").scrollIntoView({ block: "nearest" });
   },
   save() {
     control("expect").checked = !step?.alerts?.length;

@@ -24,7 +24,7 @@ function open(anchor, title, parts) {
   const box = anchor.getBoundingClientRect();
   const fit = (/** @type {number} */ wanted, /** @type {number} */ room) =>
     `${Math.max(MARGIN, Math.min(wanted, room - MARGIN))}px`;
-  menu.style.left = fit(box.right + MARGIN, innerWidth - menu.offsetWidth);
+  menu.style.left = fit(box.right + MARGIN, document.documentElement.clientWidth - menu.offsetWidth);
   menu.style.top = fit(box.top, innerHeight - menu.offsetHeight);
   return new Promise((resolve) => {
     menu.onclose = () => menu.open || resolve("");
