@@ -121,12 +121,14 @@ def _symbols(program: pathlib.Path) -> Dict[str, int]:
 
 
 def _lines(program: pathlib.Path, *addresses: int) -> List[str]:
-    """"function, file:line" of each address, inlined callees first."""
+    """"function, file:line" of each address, inlined callees first. A student
+    cannot open the files that the grader generates, so they are left out."""
     lines = _run(["addr2line", "-f", "-i", "-e", str(program),
                   *(hex(max(one, 0)) for one in addresses)])
     return [f"{function}, {_short(where)}"
             for function, where in zip(lines[::2], lines[1::2])
-            if re.search(r"\.[chS]:[0-9]", where)]
+            if re.search(r"\.[chS]:[0-9]", where)
+            and not where.rpartition("/")[2].startswith("kits_")]
 
 
 def _run(words: List[str]) -> List[str]:

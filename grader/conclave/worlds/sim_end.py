@@ -14,8 +14,8 @@ from ..language.node import GAVE_UP
 
 _LINE_END = re.compile(r" /(?= +(?:\w+ )?at )")  # between the lines
 _DID = ("at ", "freed at ", "allocated at ")  # what was done at a place
-# A file in a lab's folder, unless the grader has generated it.
-_STUDENTS = re.compile(r"\b\d+-\w+/(?!kits_)[^/ ]+:\d+ \(")
+# A file in a lab's folder.
+_STUDENTS = re.compile(r"\b\d+-\w+/[^/ ]+:\d+ \(")
 _DEFECT = re.compile(" /defect=(%s)(?= /|$)" % "|".join(Defect))
 
 

@@ -129,16 +129,27 @@ static struct entry *slot_of(const struct code *code, uintptr_t offset)
     return NULL;
 }
 
-/* A file's name with its last two directories. */
+/* A file's name with its last two directories; an app's file has three. */
 static const char *short_path(const char *path)
 {
     const char *at = path + strlen(path);
+    const char *app = strstr(path, "handout/apps/");
     int slashes = 0;
 
+    if (app != NULL)
+        return app;
     while (at > path && slashes < 3)
         if (*--at == '/')
             slashes++;
     return slashes == 3 ? at + 1 : path;
+}
+
+/* A student cannot open the files that the grader adds to a lab. */
+static bool is_generated(const char *path)
+{
+    const char *file = strrchr(path, '/');
+
+    return file != NULL && strncmp(file, "/kits_", 6) == 0;
 }
 
 /* For each address, addr2line prints it, then a function and a line per frame. */
@@ -161,7 +172,7 @@ static void read_answers(FILE *pipe, struct entry **asked, int count)
         char *remark = strstr(line, " (discriminator");
         if (remark != NULL)
             *remark = '\0';
-        if (line[0] != '?')
+        if (line[0] != '?' && !is_generated(line))
             append(asked[current]->lines, MAX_ENTRY_BYTES, "%s (%s)\n",
                    short_path(line), function);
     }
@@ -200,13 +211,13 @@ static void look_up(const struct code *code, const char *text)
     }
 }
 
-/* Whether a place is in a lab's directory ("2-election/") and not generated. */
+/* Whether a place is in a lab's directory ("2-election/"). */
 static bool is_lab_code(const char *place)
 {
     const char *file = strrchr(place, '/');
     const char *folder = file;
 
-    if (file == NULL || strncmp(file, "/kits_", 6) == 0)
+    if (file == NULL)
         return false;
     while (folder > place && folder[-1] != '/')
         folder--;
