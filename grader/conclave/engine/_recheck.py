@@ -58,7 +58,7 @@ def run(trial: Trial, run_once: Run) -> TestResult:
 
 
 def _to_remember(trial: Trial, failure: TestResult) -> Remembered:
-    shrunk, whole = failure.evidence.schedule, ""
+    shrunk, whole = failure.evidence.shrunk, ""
     if shrunk:
         with contextlib.suppress(GraderError):  # The verdict stands.
             whole = explore.Explorer(trial).schedule(failure.seed).text

@@ -88,7 +88,9 @@ def _skipped(session: Session) -> List[Line]:
 def _earlier_lab(session: Session) -> List[Line]:
     """A lab that is not started is named even before the check fails."""
     progress = session.progress
-    lacking = [step for step in earlier_labs.lacking(progress, session.step)
+    blamed = session.outcome.blamed if session.outcome else ""
+    lacking = [step for step
+               in earlier_labs.lacking(progress, session.step, blamed)
                if step.id not in progress.skipped]
     if session.is_done or not lacking:
         return []

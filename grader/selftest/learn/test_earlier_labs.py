@@ -2,6 +2,7 @@
 a supplied solution hides no started lab. A model replaces the grader."""
 
 import random
+from dataclasses import replace
 from unittest import mock
 
 from conclave.course import course_file
@@ -55,13 +56,13 @@ class EarlierLabs(WithLabs):
         return session, "\n".join(line.text
                                   for line in notices.status(session))
 
-    def grade(self, failing, plan=SIX_WEEKS):
+    def grade(self, failing, plan=SIX_WEEKS, culprit=None):
         """The end of a grade in which a test of kv/1b has failed."""
         def run(root, submission, args):
             return self.outcome([arg for arg in args if "/" in arg], failing)
 
         test = TestResult("kv/sets_and_gets", "", "A", "scenario", OWN, 1, 1,
-                          "", status="failed")
+                          "", status="failed", culprit=culprit)
         lab = LabResult("kv", "", {}, [Run(OWN, [test])], folder="5-kv")
         with mock.patch.object(check, "run", run), mock.patch.object(
                 after_grade, "passes_on_reference", lambda *_: True):
@@ -79,6 +80,16 @@ class EarlierLabs(WithLabs):
                 said = command([*failing, "kv/1b"])
                 self.assertIn(f"your {FOLDERS[first.partition('/')[0]]}", said)
                 self.assertRegex(said, f"(?m)make learn .*TASK={first}$")
+
+    def test_only_the_lab_that_a_report_blames_is_next(self):
+        failing = ["replication/7b", "kv/1b"]
+        self.assertEqual(self.grade(failing, culprit="2-election"), "")
+        self.assertIn("TASK=replication/7b",
+                      self.grade(failing, culprit="3-replication"))
+        session, said = self.learn(failing)
+        self.assertIn("TASK=replication/7b", said)
+        session.outcome = replace(session.outcome, blamed="2-election")
+        self.assertNotIn("runs on your", str(notices.status(session)))
 
     def test_steps_that_are_not_assigned_or_not_needed_are_no_reason(self):
         for plan in SIX_WEEKS, CourseFile():
