@@ -19,14 +19,14 @@ _MAX_LISTED = 12  # paths in one sentence
 class Use(enum.Enum):
     USED = enum.auto()
     LEFT_OUT = enum.auto()
-    REPLACED_BY_STARTER = enum.auto()   # A C file; the kit's skeleton stood in.
+    REPLACED_BY_STARTER = enum.auto()   # A C file; its skeleton stood in.
     REPLACED_BY_ORIGINAL = enum.auto()  # A header of the kit.
     ABSENT = enum.auto()                # The submission should have it.
 
 
 @dataclass(frozen=True)
 class Entry:
-    """One fact about a file. A file with several problems has several entries."""
+    """One fact about a file. A file has an entry for each of its problems."""
 
     path: str  # as the user can open it
     use: Use = Use.USED
@@ -34,9 +34,10 @@ class Entry:
     # it is a whole sentence, or "" if there is nothing to say.
     reason: str = ""
     remedy: str = ""
-    lab: str = ""            # such as "1-rpc"; "" for a file in no lab's directory
-    is_needed: bool = False  # Without it, the verdict is not about the user's code.
-    output: str = ""         # the compiler's errors, if they explain the entry
+    lab: str = ""  # such as "1-rpc"; "" for a file in no lab's directory
+    # Until it is fixed, the verdict is not about the user's code.
+    is_needed: bool = False
+    output: str = ""  # the compiler's errors, if they explain the entry
 
 
 @dataclass(frozen=True)
@@ -45,11 +46,13 @@ class Account:
     log: str = ""  # what the tools said about the files that were left out
 
     def notes(self) -> List[str]:
-        """A paragraph on each problem. The files that the code needs come first."""
-        notes = [" ".join(filter(None, paragraph)) for paragraph in _paragraphs(
-            sorted(self.entries, key=lambda entry: not entry.is_needed))]
-        if len(notes) > MAX_NOTES:
-            notes[MAX_NOTES:] = [f"There are {len(notes) - MAX_NOTES} more notes on files."]
+        """A paragraph on each problem, those of the needed files first."""
+        entries = sorted(self.entries, key=lambda entry: not entry.is_needed)
+        notes = [f"{problem} {remedy}".strip()
+                 for problem, remedy in _paragraphs(entries)]
+        more = len(notes) - MAX_NOTES
+        if more > 0:
+            notes[MAX_NOTES:] = [f"Further notes on files: {more}."]
         return notes
 
     def lines(self) -> List[str]:
@@ -57,7 +60,11 @@ class Account:
         return [*self.notes(), *self.log.splitlines()]
 
     def of_labs(self, labs: Collection[str]) -> Account:
-        return Account(tuple(entry for entry in self.entries if entry.lab in labs), self.log)
+        """If these labs do not build, any lab's header may be the cause."""
+        is_broken = any(entry.lab in labs for entry in self.needed)
+        entries = [entry for entry in self.entries if entry.lab in labs
+                   or is_broken and entry.use is Use.REPLACED_BY_ORIGINAL]
+        return Account(tuple(entries), self.log)
 
     @property
     def needed(self) -> List[Entry]:
@@ -65,28 +72,34 @@ class Account:
 
     @property
     def build_log(self) -> str:
-        """For a result file, whose readers take any text as a sign of a broken build."""
-        return self.log if self.log.strip() else "".join(dict.fromkeys(
-            f"{entry.path}: error: see the note on this file\n" for entry in self.needed))
+        """For a result file, where any text means that the build failed."""
+        if self.log.strip():
+            return self.log
+        paths = dict.fromkeys(entry.path for entry in self.needed)
+        return "".join(f"{path}: error: see the note on this file\n"
+                       for path in paths)
 
     @property
     def compiler_output(self) -> str:
         return "".join(dict.fromkeys(entry.output for entry in self.needed))
 
-    def build_errors(self, compiler_errors: Sequence[str], columns: int = 100) -> List[str]:
+    def build_errors(self, compiler_errors: Sequence[str], columns: int = 100
+                     ) -> List[str]:
         """Empty unless the code needs a file that was not used as written.
         `compiler_errors` is what to show of compiler_output. They come after
         the files that may have caused them."""
         if not self.needed:
             return []
         lines = []
-        for problem, remedy in _paragraphs(entry for entry in self.needed if not entry.output):
-            lines += [*_wrapped("error: ", problem, columns), *_wrapped("  fix: ", remedy, columns)]
+        causes = [entry for entry in self.needed if not entry.output]
+        for problem, remedy in _paragraphs(causes):
+            lines += _wrapped("error: ", problem, columns)
+            lines += _wrapped("  fix: ", remedy, columns)
         lines += compiler_errors
-        others = [entry for entry in self.entries if entry.remedy and entry.use is not Use.USED
-                  and (entry.output or not entry.is_needed)]
-        for paragraph in _paragraphs(others):
-            lines += _wrapped(" note: ", " ".join(paragraph), columns)
+        others = [entry for entry in self.entries
+                  if entry.remedy and entry not in causes]
+        for problem, remedy in _paragraphs(others):
+            lines += _wrapped(" note: ", f"{problem} {remedy}", columns)
         return lines
 
 
@@ -98,12 +111,13 @@ def listed(words: Sequence[str]) -> str:
 
 
 def _paragraphs(entries: Iterable[Entry]) -> List[Tuple[str, str]]:
-    """Each problem with its remedy. Files with a common cause share a paragraph."""
+    """Each problem with its remedy. Files with a common cause share one."""
     groups: Dict[Tuple[str, str, str], List[Entry]] = {}
     for entry in entries:
         if entry.reason:
             subject = entry.path if entry.reason.startswith("it ") else ""
-            groups.setdefault((subject, entry.reason, entry.remedy), []).append(entry)
+            key = subject, entry.reason, entry.remedy
+            groups.setdefault(key, []).append(entry)
     return [(_problem(group), group[0].remedy) for group in groups.values()]
 
 
@@ -112,8 +126,9 @@ def _problem(group: Sequence[Entry]) -> str:
     if first.use in (Use.USED, Use.ABSENT):
         return f"{first.reason}."
     paths = list(dict.fromkeys(entry.path for entry in group))
-    action = "replaced by the kit's own version" if first.use is Use.REPLACED_BY_ORIGINAL \
-        else "left out"
+    action = "left out"
+    if first.use is Use.REPLACED_BY_ORIGINAL:
+        action = "replaced by the kit's own version"
     # Class grading recognizes a loss of points by the word "since".
     text = (f"{listed(paths)} {'was' if len(paths) == 1 else 'were'} {action}"
             f"{', since' if first.is_needed else ' because'} {first.reason}.")
@@ -125,6 +140,7 @@ def _problem(group: Sequence[Entry]) -> str:
 def _wrapped(label: str, text: str, columns: int) -> List[str]:
     """What the user must type is in backquotes, and stays on one line."""
     text = re.sub(r"`[^`]*`", lambda code: code[0].replace(" ", "\0"), text)
-    return [line.replace("\0", " ") for line in textwrap.wrap(
-        text, columns, initial_indent=label, subsequent_indent=" " * len(label),
-        break_on_hyphens=False, break_long_words=False)]
+    lines = textwrap.wrap(
+        text, columns, initial_indent=label, break_on_hyphens=False,
+        subsequent_indent=" " * len(label), break_long_words=False)
+    return [line.replace("\0", " ") for line in lines]

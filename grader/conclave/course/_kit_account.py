@@ -1,4 +1,4 @@
-"""Accounts for the files outside a submission: edits of the kit, and stray copies."""
+"""Accounts for files outside a submission: edits of the kit, and copies."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from ._file_account import Account, Entry, Use, listed
 _INCLUDE = re.compile(rb'^[ \t]*#[ \t]*include[ \t]*["<]([^">]+)', re.M)
 
 
-def shown(path: os.PathLike[str] | str) -> str:
+def shown(path: pathlib.Path | str) -> str:
     """A path relative to the working directory, if it is inside it."""
     relative = os.path.relpath(path)
-    return os.fspath(path) if relative.startswith("..") else relative
+    return str(path) if relative.startswith("..") else relative
 
 
-def copies(root: Optional[pathlib.Path], test_directories: Iterable[pathlib.Path] = ()
-           ) -> Account:
-    """The ignored copies in the kit at `root`, and in some directories of tests."""
+def copies(root: Optional[pathlib.Path],
+           test_directories: Iterable[pathlib.Path] = ()) -> Account:
+    """The ignored copies in the kit at `root` and in directories of tests."""
     paths = [f"{root}/{name}" for name in strays.find(root)] if root else []
     for directory in test_directories:
         paths += strays.below(str(directory))
@@ -32,7 +32,7 @@ def copies(root: Optional[pathlib.Path], test_directories: Iterable[pathlib.Path
         original = shown(strays.original_of(path))
         entries.append(Entry(
             shown(path), Use.LEFT_OUT, f"it is a copy of {original}",
-            f"Move any new work from it into {original}, and then delete it."))
+            "Move any new work into the original, and delete the copy."))
     return Account(tuple(entries))
 
 
@@ -42,12 +42,16 @@ def edits(root: pathlib.Path, sources: Mapping[str, bytes]) -> List[Entry]:
     entries = []
     for name in kit.edited_names(root):
         path = shown(root / name)
-        reason = f"{path} was edited locally; official grading uses the original"
-        remedy = "Restore the original, and grade again to see your real score."
-        users = _includers(root, sources, os.path.basename(name)) if name.endswith(".h") else []
+        reason = (f"{path} was edited locally; official grading uses the "
+                  "original")
+        remedy = "Restore it, and grade again to see your real score."
+        users = name.endswith(".h") and \
+            _includers(root, sources, os.path.basename(name))
         if users:
-            reason += f", so code that needs your edit will not compile there ({listed(users)})"
-            remedy = f"Move your declarations to a header in your lab's directory. {remedy}"
+            reason += (", so code that needs your edit will not compile there "
+                       f"({listed(users)})")
+            remedy = ("Move your declarations to a header in your lab's "
+                      "directory, restore the original, and grade again.")
         entries.append(Entry(path, Use.USED, reason, remedy))
     return entries
 

@@ -13,15 +13,16 @@ from typing import Dict, Iterator, List, Mapping, NamedTuple, Optional, Tuple
 from ..common import c_source
 from . import includes
 
-_Tokens = List["re.Match[str]"]
+_Token = re.Match[str]
+_TAGS = "struct", "union", "enum"
 
 
 class Definition(NamedTuple):
-    file: str
     line: int
     is_function: bool
     is_static: bool
     declaration: str = ""  # such as "extern int debug;", if one can be derived
+    file: str = ""         # set by find()
 
 
 def included_by(files: Mapping[str, bytes], name: str) -> List[str]:
@@ -35,8 +36,9 @@ def included_by(files: Mapping[str, bytes], name: str) -> List[str]:
     return found
 
 
-def find(files: Mapping[str, bytes], name: str, symbol: str) -> Optional[Definition]:
-    """The definition that the compiler sees when it compiles the file `name`."""
+def find(files: Mapping[str, bytes], name: str, symbol: str
+         ) -> Optional[Definition]:
+    """The definition that the compiler sees in the C file `name`."""
     for file in included_by(files, name):
         definition = in_source(files[file]).get(symbol)
         if definition:
@@ -45,33 +47,44 @@ def find(files: Mapping[str, bytes], name: str, symbol: str) -> Optional[Definit
 
 
 @functools.lru_cache(maxsize=128)
+def functions(content: bytes) -> Dict[str, c_source.Function]:
+    return c_source.functions_in(content.decode("utf-8-sig", "replace"))
+
+
+@functools.lru_cache(maxsize=128)
 def in_source(content: bytes) -> Mapping[str, Definition]:
-    """By name. The field `file` is empty."""
+    """All definitions of one file, by name."""
     source = content.decode("utf-8-sig", "replace")
-    functions = c_source.functions_in(source)
     found: Dict[str, Definition] = {}
-    outside = list(source)
-    for name, function in functions.items():
-        found[name] = Definition("", function.first, True, function.is_static)
-        outside[function.body:function.end] = ";".ljust(function.end - function.body)
+    outside = list(source)  # with a semicolon in place of each function's body
+    for name, function in functions(content).items():
+        found[name] = Definition(function.first, True, function.is_static)
+        outside[function.body:function.end] = ";".ljust(
+            function.end - function.body)
     line, counted = 1, 0
     for statement in _split(c_source.tokens_in("".join(outside)), ";"):
         words = [token[0] for token in statement]
         if "typedef" in words or "extern" in words and "=" not in words:
             continue
         declarators = [_split(part, "=")[0] for part in _split(statement, ",")]
-        # A definition of a type cannot be repeated in a declaration.
-        texts = [source[part[0].start():part[-1].end()] for part in declarators if part]
-        declaration = " ".join(", ".join(texts).removeprefix("extern").split())
-        declaration = "" if "{" in declaration else f"extern {declaration};"
-        for token in _variables(declarators):
+        declaration = _as_extern(source, declarators)
+        for token in filter(None, map(_variable, declarators)):
             line += source.count("\n", counted, token.start())
             counted = token.start()
-            found.setdefault(token[0], Definition("", line, False, "static" in words, declaration))
+            found.setdefault(token[0], Definition(
+                line, False, "static" in words, declaration))
     return found
 
 
-def _with_depths(tokens: _Tokens) -> Iterator[Tuple[int, "re.Match[str]"]]:
+def _as_extern(source: str, declarators: List[List[_Token]]) -> str:
+    """Returns "" if they also define a type, which cannot be repeated."""
+    text = ", ".join(source[tokens[0].start():tokens[-1].end()]
+                     for tokens in declarators if tokens)
+    text = " ".join(text.removeprefix("extern ").split())
+    return f"extern {text};" if "{" not in text and text.isprintable() else ""
+
+
+def _with_depths(tokens: List[_Token]) -> Iterator[Tuple[int, _Token]]:
     depth = 0
     for token in tokens:
         depth -= token[0] in c_source.CLOSE
@@ -79,9 +92,9 @@ def _with_depths(tokens: _Tokens) -> Iterator[Tuple[int, "re.Match[str]"]]:
         depth += token[0] in c_source.OPEN
 
 
-def _split(tokens: _Tokens, separator: str) -> List[_Tokens]:
+def _split(tokens: List[_Token], separator: str) -> List[List[_Token]]:
     """Splits at each separator outside of brackets."""
-    parts: List[_Tokens] = [[]]
+    parts: List[List[_Token]] = [[]]
     for depth, token in _with_depths(tokens):
         if depth <= 0 and token[0] == separator:
             parts.append([])
@@ -90,18 +103,18 @@ def _split(tokens: _Tokens, separator: str) -> List[_Tokens]:
     return parts
 
 
-def _variables(declarators: List[_Tokens]) -> Iterator["re.Match[str]"]:
-    """The names in "int a", "*b[2]" and "void (*c)(int)", but none in "int f(void)"."""
-    for tokens in declarators:
-        words = [token[0] for token in tokens]
-        outer = [token for depth, token in _with_depths(tokens) if depth == 0]
-        if any(token[0] == "(" for token in outer):
-            at = words.index("(")
-            if words[at + 1:at + 2] == ["*"] and words[at + 3:at + 4] in ([")"], ["["]):
-                yield tokens[at + 2]
-            continue
-        names = [token for token in outer if token[0].isidentifier()]
-        is_tag = len(names) > 1 and names[-2][0] in ("struct", "union", "enum") and \
-            "}" not in words[tokens.index(names[-2]):tokens.index(names[-1])]
-        if names and not is_tag and names[-1][0] not in ("struct", "union", "enum"):
-            yield names[-1]
+def _variable(tokens: List[_Token]) -> Optional[_Token]:
+    """The name in "int a", "*b[2]" or "void (*c)(int)". There is none in
+    "int f(void)" or "struct s { int d; }"."""
+    outer = [token for depth, token in _with_depths(tokens) if depth == 0]
+    words = [token[0] for token in outer]
+    if "(" in words:
+        inner = tokens[tokens.index(outer[words.index("(")]) + 1:][:3]
+        is_pointer = re.fullmatch(r"\*\w+[)\[]", "".join(
+            token[0] for token in inner))
+        return inner[1] if is_pointer else None
+    for at in reversed(range(len(words))):
+        if words[at].isidentifier():
+            is_tag = set(_TAGS) & set(words[max(at - 1, 0):at + 1])
+            return None if is_tag else outer[at]
+    return None

@@ -1,21 +1,32 @@
-"""Finds misplaced sources, and words the remedies that several modules give."""
+"""Finds misplaced sources, and words remedies that several modules give."""
 
 from __future__ import annotations
 
 import os
 import pathlib
 import shlex
-from typing import List
+from typing import List, NamedTuple
 
 from basics.sources import is_source, is_stray
 
+_GENERATED = "build", "__pycache__"
+
+
+class Cause(NamedTuple):
+    """Why a file was left out; see Entry."""
+
+    reason: str
+    remedy: str
+    is_needed: bool = True  # False if the node may do without the file
+
 
 def in_subdirectories(directory: pathlib.Path) -> List[str]:
-    """The relative paths of the sources in a lab's subdirectories. No link is followed."""
+    """The relative paths of the sources in a lab's subdirectories. No link is
+    followed."""
     found = []
     for parent, subdirectories, names in os.walk(directory):
         subdirectories[:] = [name for name in subdirectories
-                             if not is_stray(name) and name not in ("build", "__pycache__")]
+                             if not is_stray(name) and name not in _GENERATED]
         if parent != str(directory):
             found += [os.path.relpath(f"{parent}/{name}", directory)
                       for name in names if is_source(name)]
@@ -28,5 +39,5 @@ def command(*words: str) -> str:
 
 def keep_one(unused: str, used: str) -> str:
     """The remedy for two versions of one file."""
-    return (f"If it is the version that you want, run {command('mv', unused, used)}. "
-            "Otherwise delete it.")
+    return ("If it is the version that you want, run "
+            f"{command('mv', unused, used)}. Otherwise delete it.")

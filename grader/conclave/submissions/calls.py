@@ -65,9 +65,9 @@ class Calls:
         self._declared: Set[File] = set()  # with all that libc declares
         self._lenient: Set[File] = set()   # calls what nothing declares
         self._plain: Set[File] = set()     # compiled as it is
-        # (stage, function) -> the file that calls it, and what follows its path
+        # (stage, function) -> the calling file, and what follows its path
         self.remarks: Dict[Tuple[str, str], Tuple[str, str]] = {}
-        self.undeclared_names: Set[Tuple[str, str]] = set()  # (stage, function)
+        self.undeclared_names: Set[str] = set()
         self._contents: Dict[File, bytes] = {}
         self.forbidden: List[str] = []     # one line about each barred call
 
@@ -117,7 +117,7 @@ class Calls:
             where = f":{each['line']} calls {each['name']}()"
             header = next((header for header, names in _C11.items()
                            if each["name"] in names.split()), "")
-            self.undeclared_names.add((one[0], each["name"]))
+            self.undeclared_names.add(each["name"])
             self.remarks[one[0], each["name"]] = one[1], (
                 f"{where} without #include <{header}.h>. The grader added the "
                 "header; add it yourself"
@@ -131,9 +131,10 @@ class Calls:
         (self._lenient if one in self._declared else self._declared).add(one)
         return True
 
-    def bar(self, stage: str, file: str, text: str) -> bool:
+    def bar(self, stage: str, file: str, text: str, directory: str) -> bool:
         """Turns a call that was refused into one that ends the node; whether
-        that is new. text: "calls usleep(): it stops the whole node"."""
+        that is new. text: "calls usleep(): it stops the whole node".
+        `directory` is the user's path of the stage."""
         found = _CALLS.match(text)
         names = self._barred.setdefault((stage, file), {})
         if found is None or found["name"] in names:
@@ -143,7 +144,7 @@ class Calls:
         names[found["name"]] = found["why"].replace('"', "'") + more
         self._declared.add((stage, file))
         call = f"{self._line_of((stage, file), found['name'])} {text}{more}"
-        self.forbidden.append(f"{stage}/{file}{call}")
+        self.forbidden.append(f"{directory}/{file}{call}")
         self.remarks[stage, found["name"]] = (
             file, f"{call}. The node stops if it reaches this call")
         return True

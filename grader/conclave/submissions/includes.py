@@ -11,7 +11,8 @@ import functools
 import os
 import pathlib
 import re
-from typing import Callable, Dict, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import (Callable, Dict, Iterator, List, Mapping, NamedTuple,
+                    Optional, Sequence, Set, Tuple)
 
 from basics.manifest import MANIFEST, TODAY, read_manifest
 from basics.sources import is_source
@@ -62,59 +63,72 @@ class Unreachable(NamedTuple):
 
     path: pathlib.Path
     reason: str
+    is_in_other_lab: bool = False
 
 
 def unreachable(root: pathlib.Path, directory: pathlib.Path, included: str
                 ) -> Optional[Unreachable]:
-    """Finds the file that a failed #include of the lab in `directory` means."""
-    name = included.rpartition("/")[2]
+    """Finds the file that a failed #include in a lab's `directory` means."""
+    directory = pathlib.Path(os.path.abspath(directory))
+    labs, name = directory.parent, included.rpartition("/")[2]
     own = sorted(os.listdir(directory)) if directory.is_dir() else []
-    named = pathlib.Path(os.path.abspath(directory / included))
-    places = [named] if directory.absolute().parent.parent in named.parents else []
-    places += [directory / path for path in (*own, *in_subdirectories(directory))
+    of_kit = _kit_headers(root)
+    if name not in own and name not in of_kit:
+        for other in *own, *sorted(of_kit):
+            if other.lower() == name.lower():
+                return Unreachable(
+                    directory / other,
+                    f"the file is named {other}, and names are case-sensitive")
+    named = pathlib.Path(os.path.normpath(directory / included))
+    places = [named] if labs.parent in named.parents else []
+    places += [directory / path
+               for path in (*own, *in_subdirectories(directory))
                if path.rpartition("/")[2] == name]
-    places += [other / name for other in (
-        directory.parent, *sorted(directory.parent.glob("[0-9]*-*")))]
-    for other in *own, *sorted(_kit_headers(root)):
-        if other != name and other.lower() == name.lower() and name not in own:
-            return Unreachable(directory / other,
-                               f"the file is named {other}, and names are case-sensitive")
+    places += [other / name for other in (labs, *sorted(labs.glob("*-*")))]
     for path in filter(os.path.isfile, places):
-        parent = path.absolute().parent
         if path.is_symlink():
             return Unreachable(path, "a symbolic link is not submitted")
-        if parent == directory.absolute() and is_source(name):
-            return Unreachable(path, "the compiler does not look for the file by that name")
-        if parent != directory.absolute() and parent.parent == directory.absolute().parent:
-            return Unreachable(path, f"it is in {parent.name}, and a lab sees only the kit's "
-                                     "headers and its own")
-        return Unreachable(path, "only the .c and .h files directly in a lab's directory are "
-                                 "submitted")
+        if path.parent == directory and is_source(name):
+            return Unreachable(path, "the compiler finds the file only by its "
+                                     "plain name, in quotes")
+        if path.parent != directory and path.parent.parent == labs:
+            return Unreachable(
+                path, f"it is in {path.parent.name}, and a lab sees only the "
+                "kit's headers and its own", is_in_other_lab=True)
+        return Unreachable(path, "only the .c and .h files directly in a "
+                                 "lab's directory are submitted")
     return None
 
 
-def why_missing(root: pathlib.Path, directory: pathlib.Path, included: str) -> str:
-    """Kit 1.13's name for the reason of unreachable(); "" if there is none."""
+def why_missing(root: pathlib.Path, directory: pathlib.Path, included: str
+                ) -> str:
+    """Kit 1.13's name for the reason of unreachable(), or ""."""
     found = unreachable(root, directory, included)
     return found.reason if found else ""
 
 
-def warnings(root: pathlib.Path, directory: pathlib.Path, files: Files) -> List[str]:
+def warnings(root: pathlib.Path, directory: pathlib.Path, files: Files
+             ) -> List[str]:
     """Kit 1.13's sentences on the lines that unresolved() finds."""
-    return [f"{directory.name}/{name}:{line} includes {included}, which official grading will "
-            f"not find: {why_missing(root, directory, included)}."
-            for name, line, included in unresolved(root, files)
-            if why_missing(root, directory, included)]
+    found = []
+    for name, line, included in unresolved(root, files):
+        reason = why_missing(root, directory, included)
+        if reason:
+            found.append(f"{directory.name}/{name}:{line} includes {included},"
+                         f" which official grading will not find: {reason}.")
+    return found
 
 
-def unresolved(root: pathlib.Path, files: Files) -> Iterator[Tuple[str, int, str]]:
+def unresolved(root: pathlib.Path, files: Files
+               ) -> Iterator[Tuple[str, int, str]]:
     """The file, line and operand of each #include that names neither one of
     `files` nor a header of the kit, and presumably none of the system."""
     known = {*files, *_kit_headers(root)}
     in_lower_case = {name.lower() for name in known}
     for name, content in files.items():
         for line, included, is_quoted in directives(content):
-            if included not in known and (is_quoted or included.lower() in in_lower_case):
+            if included not in known and (
+                    is_quoted or included.lower() in in_lower_case):
                 yield name, line, included
 
 
@@ -125,11 +139,13 @@ def _kit_headers(root: pathlib.Path) -> Set[str]:
               for path in (root / "handout").glob(pattern))}
 
 
-def directives(content: bytes) -> Iterator[Tuple[int, str, bool]]:
+@functools.lru_cache(maxsize=256)
+def directives(content: bytes) -> Sequence[Tuple[int, str, bool]]:
     """The line and name of each #include, and whether it uses quotes."""
     code = c_source.without_comments(content.decode("utf-8-sig", "replace"))
-    for found in _INCLUDE.finditer(code):
-        yield 1 + code.count("\n", 0, found.end()), found[2], found[1] == '"'
+    matches = enumerate(map(_INCLUDE.match, code.split("\n")), 1)
+    return [(line, found[2], found[1] == '"')
+            for line, found in matches if found]
 
 
 def _dependencies(root: pathlib.Path, stem: str) -> List[str]:

@@ -84,15 +84,18 @@ class Strays(Scratch):
                     "course/1-rpc/tests-old.py": TEST.format("ours")})
         notes = _kit_account.copies(self.top, [self.top / "course"]).notes()
         self.assertEqual(len(notes), len(self.copies) + 1)
-        for copy, original in (("labs/1-rpc copy", "labs/1-rpc"),
-                               ("course/1-rpc/tests-old.py", "course/1-rpc/tests.py")):
-            self.assertIn(f"{self.top / copy} was left out because it is a copy of "
-                          f"{self.top / original}.", " ".join(notes))
+        for copy, original in (
+                ("labs/1-rpc copy", "labs/1-rpc"),
+                ("course/1-rpc/tests-old.py", "course/1-rpc/tests.py")):
+            self.assertIn(f"{self.top / copy} was left out because it is a "
+                          f"copy of {self.top / original}.", " ".join(notes))
 
-    def test_a_collision_with_a_file_that_is_no_copy_is_left_to_be_reported(self):
+    def test_a_collision_alone_does_not_make_a_copy(self):
         self.write({
-            "handout/runtime/co-bak.c": "int variable_1;\n" + CODE.replace("variable", "other"),
-            "my-tests/1-rpc/test3.py": TEST.format("first") + TEST.format("new")})
+            "handout/runtime/co-bak.c":
+                "int variable_1;\n" + CODE.replace("variable", "other"),
+            "my-tests/1-rpc/test3.py":
+                TEST.format("first") + TEST.format("new")})
         self.assertCountEqual(strays.find(self.top), self.copies)
 
     def test_make_ignores_them(self):
