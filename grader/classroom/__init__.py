@@ -14,7 +14,7 @@ Each package imports only the packages listed before it:
     interviews/   questions about each student's own code
     bake_off/     clusters with the nodes of several students
 
-cli.py is the command. admission.py checks a download and selects its attempts.
+cli.py is the command. admission.py checks a download and prepares its grading.
 drive.py grades one submission for a hosted autograder.
 
 Grading one submission shares nothing with any other, so a class can be spread

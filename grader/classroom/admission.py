@@ -1,4 +1,4 @@
-"""Checks a download before it is graded, and selects each student's attempt.
+"""Checks a download before it is graded, and decides which files to grade.
 
     check(entries, inputs, labs)             changes nothing
     entries = select(entries, inputs, labs)
@@ -10,10 +10,10 @@ import contextlib
 import dataclasses
 import pathlib
 import tempfile
-from typing import Dict, List, Sequence, Set
+from typing import List, Mapping, Sequence, Set
 
 from .common.trouble import Trouble
-from .intake.attempt import COMMIT
+from .intake.attempt import COMMIT, FILES, SAVED, from_json
 from .intake.entries import Entry, newest_time
 from .intake.unpack import Refused, fingerprint, unpack
 from .marks import lateness
@@ -76,48 +76,64 @@ def _has_sources(entry: Entry, one: Graded) -> bool:
     return bool(found) and found == sources(one.folder / store.SUBMISSION)
 
 
-def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
-           ) -> List[Entry]:
+def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
+           is_whole_class: bool = True) -> List[Entry]:
     """Saves the work that these entries replace, and gives each entry the
-    attempt that counts."""
+    attempt to grade. A partner who needs other files gets an extra entry."""
     results = inputs.results
     rows = {one.student: one for one in pending.with_pending(results, [
         _stored(results, path.parent.name)
         for path in results.glob(f"{store.STUDENTS}/*/{store.META}")])}
+    gradable = {name: entry.as_of(name)
+                for entry in sorted(entries, key=lambda entry: entry.when)
+                for name in entry.partners}
+    for name, row in rows.items():
+        if is_whole_class or name in gradable:
+            row.meta[pending.GONE] = True
     for entry in entries:
+        gradable[entry.student] = entry
         rows[entry.student] = Graded(
             entry.student, results / store.STUDENTS / entry.student,
             {**entry.facts(), "upload": fingerprint(entry),
              "handed_in": newest_time(entry.paths)})
-    _save_replaced(results, entries, rows)
+    _save_replaced(results, gradable, rows)
+    names = [entry.student for entry in entries]
     try:
         with store.locked(results, "attempts"):
             attempts = penalties.attempts_of(inputs, list(rows.values()), labs)
-            attempts.note_download([entry.student for entry in entries])
-        return [dataclasses.replace(
-            entry, attempt=attempts.counting(entry.student))
-            for entry in entries]
+            attempts.note_download(names)
     except Trouble:  # The report gives the error, and checks the attempts.
         return list(entries)
+    wanted = attempts.to_grade(gradable)
+    return [dataclasses.replace(gradable[name], attempt=wanted.get(name))
+            for name in dict.fromkeys([*names, *wanted])]
 
 
-def _save_replaced(results: pathlib.Path, entries: Sequence[Entry],
-                   rows: Dict[str, Graded]) -> None:
+def _save_replaced(results: pathlib.Path, gradable: Mapping[str, Entry],
+                   rows: Mapping[str, Graded]) -> None:
+    """Saves the files that grading may replace, or that a partner may need."""
     with store.locked(results, "attempts"):
         records = history.read(results)
         reported = marks_table.reported_times(results)
-        for entry in entries:
-            old = _stored(results, entry.student)
-            if not old.meta or lateness.earlier_attempt(old):
+        for name, row in rows.items():
+            old = _stored(results, name)
+            if not old.meta:
                 continue
-            if "upload" in old.meta:
-                is_same = old.meta["upload"] == \
-                    rows[entry.student].meta["upload"]
+            if lateness.earlier_attempt(old):
+                _save_earlier(results, old, records)
+                continue
+            has_partners = bool(old.meta.get("partners"))
+            if row.meta.get(pending.GONE):
+                is_replaced = name in gradable or has_partners
+            elif "upload" in old.meta:
+                is_replaced = old.meta["upload"] != row.meta.get("upload")
             else:
-                is_same = _was_graded(entry, old, ())
-            if is_same:
+                is_replaced = name in gradable and \
+                    not _was_graded(gradable[name], old, ())
+            if is_replaced:
+                history.save_files(results, old)
+            elif not has_partners:  # The record keeps a group's members.
                 continue
-            history.save_files(results, old)
             record = history.record_of(records, old)
             if not record.times:  # No report of this kit has recorded it.
                 when = old.meta.get("when", "")
@@ -125,3 +141,23 @@ def _save_replaced(results: pathlib.Path, entries: Sequence[Entry],
                     ([when] if when else []) if "upload" in old.meta
                     else [reported.get(old.student, when)])
         history.write(results, records)
+
+
+def _save_earlier(results: pathlib.Path, old: Graded, records: history.History
+                  ) -> None:
+    """Keeps an earlier attempt that was graded, because the next download may
+    lack its files."""
+    graded = from_json(old.meta["attempt"])
+    if graded.kind == SAVED and not graded.home:
+        history.save_files(results, old)
+    for attempt in map(from_json, old.meta["offered"]):
+        is_graded = attempt.name and attempt[:2] == (FILES, graded.id)
+        if not is_graded:
+            continue
+        history.save_files(results, old)
+        own = records.setdefault(old.student, [])
+        if all(record.submission != attempt.name for record in own):
+            own.insert(0, history.Record(
+                old.meta["sha256"], "", attempt.name, False,
+                [graded.when or ""], content=old.meta["content"],
+                version=attempt.version, serial=attempt.serial))

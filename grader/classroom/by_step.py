@@ -60,10 +60,11 @@ def write(out: pathlib.Path, inputs: Inputs,
     """Returns the lines for the terminal, and warnings."""
     checks = out / CHECKS
     current = pending.listed(checks)["submissions"]
-    teams, warnings = everyone(checks, [
-        one for one in pending.with_pending(checks, summary.read_all(checks))
-        if one.student in current], inputs, labs)
-    rows, chosen = Attempts(checks, teams, None).rows()
+    own = [one for one
+           in pending.with_pending(checks, summary.read_all(checks))
+           if one.student in current]
+    teams, warnings = everyone(checks, own, inputs, labs)
+    rows, chosen = Attempts(checks, own, teams, None).rows()
     rows = [one for one in rows if not one.meta.get("dropped")]
     found = closing.write_steps(
         out, inputs.plan.name, [(one, _status(one)) for one in rows],

@@ -28,6 +28,13 @@ def number(text: str) -> Optional[float]:
         if _NUMBER.fullmatch(text) else None
 
 
+def signed_number(text: str) -> Optional[float]:
+    """The same, or a negative number with any of the usual minus signs."""
+    found = re.fullmatch(r"[-−–] ?([^+]+)", _bare(text))
+    value = number(found[1] if found else text)
+    return -value if found and value else value
+
+
 def identifier(text: str) -> str:
     """An id without the formatting of a number: 41005.0 and 4.1005E+04 are
     41005. An id that has lost digits stays as it is."""

@@ -1,25 +1,63 @@
-"""One attempt of a student: where its files are, and when it was submitted."""
+"""One attempt: who submitted it, when, and where its files are.
+
+The readers of downloads report attempts, marks/known_attempts.py adds those of
+earlier downloads, and marks/selection.py decides which one counts.
+"""
 
 from __future__ import annotations
 
-from typing import Any, Mapping, NamedTuple, Optional
+from typing import Any, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
-SAVED = "saved"    # from an earlier download; the id is its content hash
-FILES = "files"    # other files of this download
-TAG = "tag"        # a commit that a platform lists as a submission
-COMMIT = "commit"  # any commit of a clone; the student's clock gave its time
+# Where an attempt's files are, and what its id is then.
+DOWNLOAD = "download"  # the newest upload; its file names, joined by "/"
+FILES = "files"        # other files of the download; their names, likewise
+SAVED = "saved"        # kept from an earlier download; the content's hash
+TAG = "tag"            # a commit that a platform lists as a submission
+COMMIT = "commit"      # any commit of a clone; its author's clock dates it
+MISSING = "missing"    # nowhere, although the attempt is known
 
 
 class Attempt(NamedTuple):
+    """Results store the fields in this order, so add new ones at the end."""
+
     kind: str
     id: str                # for a commit, "" if the clone lacks it
     when: Optional[str]    # ISO; "" if unknown; None: the student's last time
     is_late: bool = False  # Canvas's flag
+    authors: Tuple[str, ...] = ()  # who submitted it together
+    name: str = ""         # on the platform, if that identifies the attempt
+    version: int = 0       # orders one student's attempts; 0 if unknown
+    serial: int = 0        # orders the attempts of the class; 0 if unknown
+    home: str = ""         # the directory in students/ that it came with
+    digests: Tuple[str, ...] = ()   # Attempts that share one are identical.
+    last_of: Tuple[str, ...] = ()   # the authors whose last upload it is
+    is_listed: bool = False         # The last download mentions it.
+    is_punctual: bool = False       # Canvas says so, but gives no time.
+    has_work: bool = True           # False if refused, or only starter code
+
+    @property
+    def has_files(self) -> bool:
+        return bool(self.id) if self.kind in (TAG, COMMIT) \
+            else self.kind != MISSING
+
+    def as_json(self) -> List[Any]:
+        """Without the optional fields at the end that have their default."""
+        values, defaults = list(self), Attempt("", "", "")
+        while len(values) > 4 and values[-1] == defaults[len(values) - 1]:
+            values.pop()
+        return values
+
+
+def from_json(values: Sequence[Any]) -> Attempt:
+    attempt = Attempt(*values)
+    return attempt._replace(authors=tuple(attempt.authors),
+                            digests=tuple(attempt.digests),
+                            last_of=tuple(attempt.last_of))
 
 
 def graded_in(meta: Mapping[str, Any]) -> Optional[Attempt]:
     """The attempt of a result; None if that is the download as it is."""
-    return Attempt(*meta["attempt"]) if meta.get("attempt") else None
+    return from_json(meta["attempt"]) if meta.get("attempt") else None
 
 
 def is_plain_clone(meta: Mapping[str, Any]) -> bool:

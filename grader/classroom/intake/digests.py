@@ -32,7 +32,8 @@ def of(top: pathlib.Path, texts: Mapping[str, bytes]) -> str:
 def of_earlier_attempts(entry: Entry, stages: Sequence[str],
                         labs: Sequence[str], kit: pathlib.Path
                         ) -> Dict[str, str]:
-    """The digests of the earlier attempts in the download, by their times."""
+    """The digests of the earlier attempts in the download, by their times,
+    or else by their ids."""
     earlier = [attempt for at, attempt in enumerate(entry.offered)
                if attempt.kind == FILES
                or attempt.kind == TAG and attempt.id and at > 0]
@@ -44,5 +45,5 @@ def of_earlier_attempts(entry: Entry, stages: Sequence[str],
             unpack(dataclasses.replace(entry, attempt=attempt), files)
             texts, _ = answers.find(files, stages, labs, kit)
             top, _ = written.gather(files, stages, labs, kit)
-            found[str(attempt.when)] = of(top, texts)
+            found[attempt.when or attempt.id] = of(top, texts)
     return found

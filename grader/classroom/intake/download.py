@@ -19,7 +19,8 @@ from typing import Dict
 from ..common.trouble import Trouble
 from ..results import store
 from . import archives, entries
-from .platforms import MAX_METADATA_BYTES, METADATA, by_address
+from .gradescope import MAX_METADATA_BYTES, METADATA
+from .platforms import by_address
 from .unpack import MAX_ARCHIVE_BYTES
 
 MAX_BYTES, MAX_MEMBERS = 8 << 30, 1_000_000  # of a download, unpacked

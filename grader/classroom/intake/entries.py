@@ -16,12 +16,13 @@ import pathlib
 import re
 import unicodedata
 from dataclasses import dataclass, replace
-from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any, Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
 from ..common.trouble import Trouble
 from . import classroom50
-from .attempt import Attempt
-from .platforms import METADATA, ROSTER, Said, is_scores, numbered_by, said_by_name
+from .attempt import FILES, Attempt
+from .platforms import (METADATA, ROSTER, Said, by_student, has_all_attempts, is_scores,
+                        numbered_by, said_by_name)
 
 ENDS = (".tar.gz", ".tar.xz", ".tar.bz2", ".tgz", ".txz", ".tbz2", ".tbz",
         ".tar", ".zip")
@@ -44,8 +45,21 @@ class Entry:
     when: str = ""                   # handed in at, if the platform says so
     partners: Tuple[str, ...] = ()   # who share it, named like student
     people: Tuple[Said, ...] = ()    # the student and partners, as named there
-    offered: Tuple[Attempt, ...] = ()  # that the download has, newest first
+    offered: Tuple[Attempt, ...] = ()  # the others that the download shows, newest first
     attempt: Optional[Attempt] = None  # to grade in place of the paths
+    version: int = 0                   # as in an Attempt
+    serial: int = 0
+    has_history: Optional[bool] = None  # whether no attempt is hidden, if a platform says
+
+    def as_of(self, student: str) -> Entry:
+        """The same entry under another name, which may be a partner's."""
+        if student not in self.partners:
+            return replace(self, student=student)
+        at = self.partners.index(student) + 1
+        own = replace(self.people[at], clone=self.people[0].clone)
+        people = (own, *self.people[:at], *self.people[at + 1:])
+        return replace(self, student=student, id=own.id, people=people,
+                       partners=tuple(plain(said.student) for said in people[1:]))
 
     @property
     def shown(self) -> str:
@@ -61,9 +75,11 @@ class Entry:
             "id": self.id, "name": own.name, "ids": list(own.ids),
             "platform": numbered_by(self.shown) * bool(self.people),
             "late": self.attempt.is_late if self.attempt else self.late, "when": self.when,
-            "offered": [list(one) for one in self.offered],
+            "offered": [attempt.as_json() for attempt in self.offered],
+            "version": self.version, "serial": self.serial,
+            **({} if self.has_history is None else {"has_history": self.has_history}),
             **({"clone": own.clone} if own.clone else {}),
-            "attempt": self.attempt and list(self.attempt),
+            "attempt": self.attempt and self.attempt.as_json(),
             "partners": list(self.partners), "partner_ids": {
                 plain(one.student): {"name": one.name, "id": one.id,
                                      "ids": list(one.ids)} for one in others}}
@@ -76,12 +92,62 @@ def entry_of(*paths: pathlib.Path) -> Entry:
     name = first.student if first is not None else _stem(paths[0])
     told = [one for one in said if one is not None]
     others = first.partners if first else ()
+    offered, has_history = _other_attempts(paths, told) if first else ((), None)
     return Entry(plain(name), tuple(paths), first.id if first else "",
                  late=any(one.late for one in told),
                  when=max((one.when for one in told), default=""),
                  partners=tuple(plain(one.student) for one in others),
                  people=(first, *others) if first else (),
-                 offered=first.offered if first else ())
+                 offered=offered, has_history=has_history,
+                 version=max((one.number for one in told), default=0),
+                 serial=max((one.serial for one in told), default=0))
+
+
+def _other_attempts(paths: Sequence[pathlib.Path], told: Sequence[Said]
+                    ) -> Tuple[Tuple[Attempt, ...], Optional[bool]]:
+    """What the download shows of a student's other attempts, and whether that is all."""
+    first, folder = told[0], paths[0].parent
+    found = [attempt._replace(authors=tuple(map(plain, attempt.authors)))
+             for attempt in first.offered]
+    if first.clone or not (first.when or first.number):
+        return tuple(found), first.has_history
+    files = {path: said for path, said
+             in by_student(folder).get(first.id or first.student, {}).items()
+             if not (is_stream(path.name) or path.is_symlink())}
+    for upload in reversed(_uploads(files)):
+        newest = max((files[path] for path in upload), key=_order)
+        if _order(newest) < max(map(_order, told)):
+            names = [path.name for path in upload]
+            found.append(Attempt(
+                FILES, "/".join(names), newest.when, version=newest.number, serial=newest.serial,
+                name=_stem(upload[0]) if newest.is_replaced else printable(", ".join(names))))
+    if first.has_history is not None:
+        return tuple(found), first.has_history
+    if not first.number:
+        return tuple(found), has_all_attempts(folder)
+    positions = {(said.question, said.position) for said in files.values()}
+    return tuple(found), all(position == 1 or (question, position - 1) in positions
+                             for question, position in positions)
+
+
+def _order(said: Said) -> Tuple[bool, str, int]:
+    return not said.is_replaced, said.when, said.number
+
+
+def _uploads(files: Mapping[pathlib.Path, Said]) -> List[List[pathlib.Path]]:
+    """One student's files after each upload, oldest first. An upload replaces only
+    the files of its own question."""
+    steps: Dict[Tuple[bool, str, int], Dict[str, List[pathlib.Path]]] = {}
+    for path, said in files.items():
+        steps.setdefault(_order(said), {}).setdefault(said.question, []).append(path)
+    by_question: Dict[str, List[pathlib.Path]] = {}
+    found = []
+    for step in sorted(steps):
+        by_question.update(steps[step])
+        paths = sorted((path for some in by_question.values() for path in some),
+                       key=lambda path: path.name)
+        found.append([path for path in paths if not _is_receipt(path)] or paths)
+    return found
 
 
 def with_others(path: pathlib.Path) -> Entry:
@@ -180,34 +246,14 @@ def _whose(path: pathlib.Path, said: Optional[Said]) -> str:
 
 
 def _latest(paths: Sequence[pathlib.Path]) -> Entry:
-    """The last of the attempts that a platform tells apart by their times or
-    numbers."""
-    said = {path: said_by_name(path) or Said("")
-            for path in _submitted_at(paths, max(map(_when, paths)))}
-    last = {one.question: one.number
-            for one in sorted(said.values(), key=lambda one: one.number)}
-    return entry_of(*(path for path, one in said.items() if one.number == last[one.question]))
-
-
-def paths_at(entry: Entry, when: Optional[str]) -> List[pathlib.Path]:
-    """The files of an earlier attempt in the same download."""
-    return _submitted_at([path for path in sorted(entry.paths[0].parent.iterdir())
-                          if (said_by_name(path) or Said("")).id == entry.id], when)
-
-
-def _when(path: pathlib.Path) -> str:
-    return (said_by_name(path) or Said("")).when
-
-
-def _submitted_at(paths: Sequence[pathlib.Path], when: Optional[str]) -> List[pathlib.Path]:
-    found = [path for path in paths if _when(path) == when]
-    return [path for path in found if not _is_receipt(path)] or found
+    """An entry is named after the newest upload, and lists the others."""
+    return entry_of(*_uploads({path: said_by_name(path) or Said("") for path in paths})[-1])
 
 
 def _is_receipt(path: pathlib.Path) -> bool:
     """Whether a platform wrote a file itself, about what was handed in."""
     said = said_by_name(path)
-    return said is not None and not said.file and path.is_file()
+    return said is not None and not said.file and path.is_file() and path.suffix != ".zip"
 
 
 def _apart(entry: Entry, taken: Set[str]) -> Entry:

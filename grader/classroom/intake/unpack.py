@@ -23,7 +23,7 @@ from ..common.trouble import Trouble
 from . import archives, clones
 from .archives import LINK, Broken
 from .attempt import COMMIT, FILES, TAG
-from .entries import ENDS, Entry, is_stream, own_name, paths_at, portable
+from .entries import ENDS, Entry, is_stream, own_name, portable
 
 MAX_ARCHIVE_BYTES = 64 << 20   # as it was handed in
 MAX_BYTES = 64 << 20           # of all files kept
@@ -197,7 +197,9 @@ def unpack(entry: Entry, folder: pathlib.Path) -> List[str]:
     folder.mkdir(parents=True)
     into = _Into(folder)
     attempt = entry.attempt
-    paths = paths_at(entry, attempt.when) if attempt and attempt.kind == FILES else entry.paths
+    paths = entry.paths
+    if attempt and attempt.kind == FILES:
+        paths = tuple(paths[0].with_name(name) for name in attempt.id.split("/"))
     for path in paths:
         try:
             if attempt and attempt.kind in (COMMIT, TAG) and attempt.id:

@@ -1,373 +1,291 @@
-"""Decides which of a team's attempts counts.
+"""Connects the selection of attempts with a results directory.
 
-It is the last attempt that is not too late to earn points, or else the last of
-all. If the members have different deadlines, it is the last that earns points
-for the most members. Grading asks which attempt of each member to grade. Each
-report asks again, because times, extensions and slip days change, and then
-chooses among the members. If the result is for another attempt, the team is
-pending.
+    attempts = Attempts(results, own, teams, late)
+    attempts.to_grade()          before grading: the files for each directory
+    attempts.hold_back(sources)  in a report: who must be pending
+    attempts.rows()              each student, with the result that counts
+
+Each report selects again, because times, extensions and slip days change. If
+no directory has the result of the selected attempt, the student is pending.
 """
 
 from __future__ import annotations
 
-import datetime
+import dataclasses
+import functools
 import pathlib
-from typing import Iterator, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Container, Dict, List, Optional, Sequence, Tuple
 
 from conclave.common import times
-from conclave.common.times import Time
 
-from ..common.notice import notice
-from ..intake.attempt import (COMMIT, SAVED, TAG, Attempt, graded_in,
+from ..intake.attempt import (COMMIT, DOWNLOAD, FILES, SAVED, TAG, Attempt,
                               is_plain_clone)
 from ..results import history, store
 from ..results.sources import Sources
 from ..results.store import Graded
 from ..roster import identity, people
-from . import deadlines, lateness, partners, repeats
+from . import (attempt_notices, known_attempts, lateness, partners, repeats,
+               selection)
+from .known_attempts import has_result, is_gone
 from .lateness import Late
 from .partners import Team, submitter
+from .selection import Choice
 
 OTHER_ATTEMPT = ("with these times and deadlines, another attempt or commit "
                  "counts; run the grading command again")
-_DOWNLOAD = "download"  # the kind of attempt whose files the last download has
-
-
-class _Rank(NamedTuple):
-    """The highest counts."""
-
-    has_work: bool
-    earners: int  # the members for whom the attempt is not too late
-    is_preferred: bool
-    is_flagged: bool  # Canvas says that it is late, but gives no time.
-    moment: datetime.datetime
 
 
 class Attempts:
-    """The attempts of one lab. The rows have the times of the input files."""
+    """The attempts of one lab."""
 
-    def __init__(self, results: pathlib.Path, teams: Sequence[Team],
-                 late: Optional[Late]):
+    def __init__(self, results: pathlib.Path, own: Sequence[Graded],
+                 teams: Sequence[Team], late: Optional[Late]):
+        """`own` has a row for each directory of results. The rows in `teams`
+        also have the names and times of the input files."""
         self._results, self._teams, self._late = results, teams, late
         self._history = history.read(results)
-        self._uploads = {submitter(upload): (upload, team)
-                         for team in teams for upload in team.uploads}
+        self._rows = {row.student: row for row in partners.members(teams)}
+        self._uploads = {row.student: row for row in own}
+        self._authors = {
+            row.student: (row.student, *row.meta.get("partners", ()))
+            for row in own}
+        groups: Dict[str, List[Graded]] = {}
+        for row in self._rows.values():
+            if row.meta.get("group_paths"):  # a member of a Moodle group
+                groups.setdefault(submitter(row), []).append(row)
+            elif row.student in self._uploads and not row.meta.get("with"):
+                self._uploads[row.student] = row
+        for name, members in groups.items():
+            self._uploads[name] = members[0]
+            self._authors[name] = tuple(row.student for row in members)
+        self._sources: Optional[Sources] = None
+        self._selection = self._select()
 
-    def _records(self, upload: Graded) -> List[history.Record]:
-        return self._history.get(submitter(upload), [])
+    def _select(self) -> selection.Selection:
+        late = self._late
 
-    def note_download(self, students: Sequence[str]) -> None:
-        """Call this before their submissions are graded."""
-        for student in students:
-            if student in self._uploads:
-                upload, _ = self._uploads[student]
-                repeats.note(upload, self._records(upload), self._late)
+        @functools.cache
+        def is_too_late(student: str, when: str) -> bool:
+            return late is not None and lateness.is_closed(
+                self._rows[student], times.from_iso(when), late)
+
+        limits = {}
+        for name, upload in self._uploads.items():
+            time = lateness.last_submitted(upload, late)
+            if time and is_plain_clone(upload.meta):
+                limits[name] = selection.CommitLimit(
+                    lateness.commit_limit(upload, time, late),
+                    "extended deadline" if lateness.follows_extension(
+                        upload, late) else "submission time")
+        enrolled = {name for name, row in self._rows.items()
+                    if not row.meta.get("dropped")}
+        return selection.select(
+            known_attempts.collect(self._results, list(self._uploads.values()),
+                                   self._authors, self._history, late),
+            map(_as_facts, self._teams),
+            selection.Policy(enrolled, is_too_late,
+                             late.due if late else None, limits))
+
+    def _records(self, name: str) -> List[history.Record]:
+        return self._history.get(name, [])
+
+    def _directory_of(self, student: str) -> str:
+        row = self._rows[student]
+        return submitter(row) if row.meta.get("group_paths") else student
+
+    # Before grading
+
+    def note_download(self, names: Sequence[str]) -> None:
+        """Call this before the uploads with these names are graded."""
+        for name in names:
+            repeats.note(self._uploads[name], self._records(name), self._late)
         history.write(self._results, self._history)
+        self._selection = self._select()
 
-    def counting(self, student: str) -> Optional[Attempt]:
-        """Which of the student's own attempts to grade. None if it is the
-        files in the last download."""
-        if student not in self._uploads:  # An override has replaced them.
-            return None
-        one, team = self._uploads[student]
-        best = self._best(one, team)
-        if best.kind != _DOWNLOAD:
-            return best
-        offered = [Attempt(*each) for each in one.meta.get("offered", ())]
-        time = lateness.last_submitted(one, self._late)
-        if offered and offered[0].kind == TAG:
-            return offered[0]._replace(when=None)
-        if offered and offered[0].kind == COMMIT and time:
-            return _commit_at(offered, _commit_limit(one, time, self._late))
-        return None
+    def to_grade(self, gradable: Container[str]
+                 ) -> Dict[str, Optional[Attempt]]:
+        """The attempt to grade into each directory that is needed; None for
+        the newest upload as it is. A finalist goes into the directory that it
+        came with, or else into that of a student who needs it."""
+        places: Dict[Attempt, List[str]] = {}
+        for uploader, attempt in self._selection.finalists:
+            places.setdefault(attempt, []).append(self._directory_of(uploader))
+        found: Dict[str, Optional[Attempt]] = {}
+        for attempt, names in places.items():
+            if attempt.home in names:
+                names = [attempt.home]
+            for name in names:
+                if name in gradable and name not in found:
+                    found[name] = self._location(attempt, name)
+                    break
+        return found
 
-    def _best(self, one: Graded, team: Team) -> Attempt:
-        """The last attempt of one member, unless an earlier one earns points
-        for more of the team."""
-        last = Attempt(_DOWNLOAD, "", repeats.last_time(one, self._late),
-                       bool(one.meta.get("late")))
-        if not self._shut_out(team, last.when):
-            return last
-        offered = [Attempt(*each) for each in one.meta.get("offered", ())]
-        earlier = sorted(
-            [*(each for each in offered if each.kind != COMMIT),
-             *self._saved(one)],
-            key=lambda each: self._moment(each.when), reverse=True)
-        return min([last, *earlier],
-                   key=lambda each: len(self._shut_out(team, each.when)))
+    def _location(self, attempt: Attempt, name: str) -> Optional[Attempt]:
+        """The part of an attempt that meta.json stores."""
+        if attempt.kind == SAVED:
+            return Attempt(SAVED, attempt.id, attempt.when, attempt.is_late,
+                           home="" if attempt.home == name else attempt.home)
+        is_newest = attempt.home == name or name in attempt.last_of
+        if attempt.kind == DOWNLOAD:
+            return None if is_newest else Attempt(FILES, attempt.id,
+                                                  attempt.when)
+        has_last_time = attempt.kind in (COMMIT, TAG) and attempt.last_of
+        return Attempt(attempt.kind, attempt.id,
+                       None if has_last_time else attempt.when)
 
-    def _moment(self, when: Optional[str]) -> datetime.datetime:
-        """An earlier attempt without a time counts as on time."""
-        assert self._late is not None
-        return repeats.moment(when, self._late) if when else self._late.due
+    # In a report
 
-    def _saved(self, one: Graded) -> Iterator[Attempt]:
-        """The attempts of earlier downloads, newest first. A table may have
-        had the last attempt's time before that attempt was downloaded."""
-        last = repeats.last_time(one, self._late)
-        for old in reversed(self._records(one)):
-            whens = list(repeats.noted(one, old, self._late))
-            if old.upload == one.meta.get("upload") \
-                    and not one.meta.get("offered"):
-                yield from (Attempt(_DOWNLOAD, "", when) for when in whens)
-            elif history.files_of(self._results, submitter(one),
-                                  old.work).is_dir():
-                whens += [when for when in old.times if when != last][-1:]
-                yield from (Attempt(SAVED, old.work, when, old.is_late)
-                            for when in whens)
+    def _result_of(self, attempt: Attempt) -> Optional[Graded]:
+        uploads = [self._uploads[name]
+                   for name in (attempt.home, *attempt.authors)
+                   if name in self._uploads]
+        return next((upload for upload in sorted(uploads, key=is_gone)
+                     if has_result(upload, attempt)), None)
 
-    def _shut_out(self, team: Team, when: Optional[str]) -> List[Graded]:
-        """The team's members for whom work of this time is too late."""
-        if not (when and self._late):
-            return []
-        return [one for one in team.members if not one.meta.get("dropped")
-                and lateness.is_closed(one, times.from_iso(when), self._late)]
+    @functools.cached_property
+    def _outdated(self) -> Container[str]:
+        """The directories whose result is not for the files that belong to
+        their time."""
+        names = {self._directory_of(uploader)
+                 for uploader, attempt in self._selection.finalists
+                 if not self._result_of(attempt)}
+        for choice in self._selection.choices.values():
+            if choice.missing and choice.missing.kind in (COMMIT, TAG):
+                names.add(choice.missing.home)
+        return names
+
+    def hold_back(self, sources: Sources) -> None:
+        """Makes students pending whose result is not for the attempt that
+        counts, or whose code and time do not belong together."""
+        self._sources = sources
+        for team in self._teams:
+            for upload in team.uploads:
+                name = submitter(upload)
+                if upload.meta.get("pending") or name in self._outdated:
+                    continue
+                why = repeats.mismatch(upload, self._records(name), self._late,
+                                       sources)
+                # Without the time, the team's last upload is unknown.
+                for affected in team.uploads if why else ():
+                    affected.meta["pending"] = why
+        self._selection = self._select()  # A review may have added a time.
 
     def rows(self) -> Tuple[List[Graded], List[str]]:
-        """Each student's row with the results that count, and warnings."""
+        """Each student's row with the result that counts, and warnings."""
         rows: List[Graded] = []
         warnings: List[str] = []
         for team in self._teams:
-            if not team.uploads:
-                rows += team.members
-                continue
-            ranks = {submitter(upload): self._rank(upload, team)
-                     for upload in team.uploads}
-            best = max(team.uploads, key=lambda one: ranks[submitter(one)])
-            # Among equal uploads the first counts, so a copy changes nothing.
-            copies = [one for one in team.uploads
-                      if not one.meta.get("pending")
-                      and repeats.digests(one) & repeats.digests(best)]
-            chosen = copies[0] if copies else best
-            shared = [partners.share(chosen, one) for one in team.members]
-            rows += shared
-            warnings += self._set_time(team, chosen, shared)
-            warnings += self._about_deadlines(team, best, copies)
-            warnings += [
-                _about_choice(team, one, chosen, ranks[submitter(one)],
-                              ranks[submitter(best)])
-                for one in team.uploads if one is not best
-                and one not in copies and not one.meta.get("refused")]
-        return sorted(rows, key=lambda one: one.student), warnings
+            sharers: Dict[Tuple[Attempt, str], List[Graded]] = {}
+            for member in team.members:
+                choice = self._selection.choices.get(member.student)
+                if choice is None:
+                    rows.append(dataclasses.replace(member, meta={
+                        **member.meta, "team": team.members[0].student}))
+                    continue
+                key = choice.winner.attempt, choice.reason
+                sharers.setdefault(key, []).append(member)
+            for members in sharers.values():
+                choice = self._selection.choices[members[0].student]
+                shared = self._share(team, members, choice)
+                rows += shared
+                warnings += self._warnings(shared, choice)
+        return sorted(rows, key=lambda row: row.student), warnings
 
-    def _rank(self, one: Graded, team: Team) -> _Rank:
-        attempt = self._best(one, team)
-        is_preferred = one in _preferred(team)
-        return _Rank(
-            is_preferred or not (one.meta.get("refused")
-                                 or deadlines.has_no_work(one)),
-            len(team.members) - len(self._shut_out(team, attempt.when)),
-            is_preferred, attempt.is_late and not attempt.when,
-            repeats.moment(attempt.when, self._late))
+    def _share(self, team: Team, members: Sequence[Graded], choice: Choice
+               ) -> List[Graded]:
+        attempt = choice.winner.attempt
+        result = self._result_of(attempt)
+        upload = result or self._uploads[attempt.home]
+        pending = self._why_pending(choice, result) or \
+            upload.meta.get("pending")
+        is_plain = len(team.uploads) == 1 and choice.winner.is_last \
+            and not choice.first and upload is team.uploads[0]
+        uploaders = set(map(submitter, team.uploads))
+        rows = [partners.share(upload, member) for member in members]
+        for row in rows:
+            row.meta.update(
+                pending=pending, reason=choice.reason,
+                needs_time=attempt_notices.needs_time(choice),
+                team_reason=attempt_notices.team_reason(
+                    choice, row.meta.get("with_name", "")))
+            has_own_time = self._late is None or (
+                row.student in self._late.submitted
+                and row.student not in uploaders)
+            if not is_plain and not has_own_time:
+                row.meta.update(counted_time=choice.when,
+                                late=attempt.is_late and not choice.first)
+        return rows
 
-    def _set_time(self, team: Team, chosen: Graded, rows: Sequence[Graded]
-                  ) -> List[str]:
-        """Gives the rows the first time at which any member uploaded the
-        chosen files. Returns warnings."""
-        late = self._late
-        if late is None:
-            return []
-        time = lateness.submitted(chosen, late)
-        own = time.isoformat() if time else ""
-        first = min(
-            (seen for one in team.uploads
-             for seen in repeats.seen(one, self._records(one), late)
-             if seen.digests & repeats.digests(chosen)),
-            key=lambda seen: repeats.moment(seen.when, late), default=None)
-        is_late = repeats.moment(own, late) > late.due if own else \
-            chosen.meta.get("late")
-        is_repeat = is_late and first is not None and first.when != own
-        when = first.when if first and (is_repeat or not own) else own
-        for row in rows if is_repeat or len(team.uploads) > 1 else ():
-            has_own_time = row.student in late.submitted and \
-                row.student not in map(submitter, team.uploads)
-            if not has_own_time:
-                row.meta.update(counted_time=when, is_repeat=is_repeat,
-                                late=row.meta.get("late") and not is_repeat)
-        if not (is_repeat and first and first.is_stored and first.when
-                and chosen.meta.get("when_from")):
-            return []
-        return [notice(
-            "first-time", "{}: the submission time is now {}, but the files "
-            "are unchanged, so they keep their first time, {}. If the files "
-            "should have changed, download them again; if the first time was "
-            'wrong, give the correct time under "submitted" in late.json',
-            identity.label(chosen), time, times.from_iso(first.when))]
-
-    def _about_deadlines(self, team: Team, best: Graded,
-                         copies: Sequence[Graded]) -> Iterator[str]:
-        """About last attempts that are too late for only part of a team."""
-        least = len(self._shut_out(team, self._best(best, team).when))
-        enrolled = sum(not one.meta.get("dropped") for one in team.members)
-        for one in team.uploads:
-            shut_out = self._shut_out(team, repeats.last_time(one, self._late))
-            if one in copies and not lateness.earlier_attempt(one) \
-                    or not least < len(shut_out) < enrolled:
-                continue
-            yield notice(
-                "partner-too-late", "the team's last attempt is too late "
-                "only for {}, but an earlier one counts for all members; "
-                "to count the last, give an extension",
-                "; ".join(map(identity.label, shut_out)))
-
-    def hold_back(self, sources: Sources) -> None:
-        """Makes uploads pending whose code and time do not belong together.
-        Results of kits up to 1.6 do not say which attempt they are for."""
-        for student, (one, team) in self._uploads.items():
-            if "upload" not in one.meta or one.meta.get("pending"):
-                continue
-            why, affected = self._other_attempt(student, one), [one]
-            if not why:  # Without the time, the team's last upload is unknown.
-                why, affected = self._other_time(one, sources), team.uploads
-            for upload in affected if why else ():
-                upload.meta["pending"] = why
-
-    def _other_attempt(self, student: str, one: Graded) -> str:
-        wanted = self.counting(student)
-        if wanted and wanted.kind in (COMMIT, TAG) and not wanted.id:
-            return ("git finds no commit for the submission time; correct "
-                    "the time, or fetch the clone's whole history and tags, "
-                    "and grade again")
-        return "" if wanted == graded_in(one.meta) else OTHER_ATTEMPT
-
-    def _other_time(self, one: Graded, sources: Sources) -> str:
-        """Whether a platform's work has another attempt's time."""
-        time = lateness.listed_time(one, self._late)
-        if not time or not is_checked(one) or _follows_extension(
-                one, self._late):
+    def _why_pending(self, choice: Choice, result: Optional[Graded]) -> str:
+        if self._sources is None:
             return ""
-        when, work, why = time.isoformat(), one.meta["sha256"], ""
-        records = [old for old in self._records(one) if old.times]
-        own = [old for old in records if old.work == work]
-        if own and own[-1].times[-1] == when:
+        missing = choice.missing
+        if missing:
+            for text in self._sources.unless_reviewed(
+                    attempt_notices.missing_files(missing), "missing-files",
+                    missing.home, missing.name, missing.when):
+                return text
+        if result:
             return ""
-        if any(old.times[-1] == when and old.times[0] for old in records):
-            why = (f"the submission has changed, but it still has the time "
-                   f"{time}; give the new time, or grade the right download")
-        elif own and own[-1].is_timed_by_moodle \
-                and repeats.source_of(one, self._late) == people.MOODLE \
-                and own[-1].times[-1] not in own[-1].repeats:
-            why = (f"Moodle now has the time {time}, but the graded files "
-                   f"are from {times.from_iso(own[-1].times[-1])}; download "
-                   "the submissions and the worksheet again")
-        why = why and "".join(sources.unless_reviewed(
-            why, f"{one.student}: the time {time}", work))
-        if not why and repeats.source_of(one, self._late) == people.MOODLE:
-            repeats.note(one, own, self._late)  # The staff did not enter it.
-        return why
+        upload = self._uploads[choice.winner.attempt.home]
+        return str(upload.meta.get("pending") or OTHER_ATTEMPT)
+
+    def _warnings(self, rows: Sequence[Graded], choice: Choice) -> List[str]:
+        found = [
+            *attempt_notices.about_deadlines(
+                [self._rows[name] for name in choice.shut_out]),
+            *attempt_notices.about_rivals(choice, self._rows.__getitem__,
+                                          self._result_of)]
+        rows = [row for row in rows if not row.meta.get("dropped")]
+        upload = self._result_of(choice.winner.attempt)
+        if rows and upload and not choice.missing:
+            is_complete = all(
+                known_attempts.shows_history(self._uploads[attempt.home])
+                for attempt in choice.too_late)
+            found += attempt_notices.about_history(rows, choice, is_complete)
+            found += attempt_notices.about_first_time(rows, choice, upload)
+        return found
+
+    def in_use(self, own: Sequence[Graded]) -> List[Graded]:
+        """Without the results of earlier downloads that no student needs."""
+        results = (self._result_of(finalist.attempt)
+                   for finalist in self._selection.finalists)
+        needed = {submitter(upload) for upload in results if upload}
+        return [row for row in own
+                if not is_gone(row) or row.student in needed]
 
     def record(self) -> None:
         """Stores the time that a report has used for each download."""
-        for student, (one, _) in self._uploads.items():
-            is_unsettled = one.meta.get("pending") and \
-                not one.meta.get(deadlines.MAY_SUBMIT_AGAIN)
-            if is_unsettled or not one.meta.get("sha256") or \
-                    lateness.earlier_attempt(one):
+        for name, upload in self._uploads.items():
+            if upload.meta.get("pending") or name in self._outdated or \
+                    not upload.meta.get("sha256") or \
+                    lateness.earlier_attempt(upload):
                 continue
-            own = store.read_json(one.folder.with_name(student) / store.META)
-            when = repeats.last_time(one, self._late)
-            record = history.record_of(self._history,
-                                       Graded(student, one.folder, own))
+            folder = upload.folder.with_name(name)
+            record = history.record_of(self._history, Graded(
+                name, folder, store.read_json(folder / store.META)))
+            when = repeats.last_time(upload, self._late)
             # Canvas's unflagged work was on time, whatever a table says later.
-            is_on_time = identity.platform_of(one) == people.CANVAS and \
+            is_on_time = identity.platform_of(upload) == people.CANVAS and \
                 not record.is_late
             record.times = [*(old for old in record.times
                               if old != when and (old or is_on_time)), when]
-            record.source = repeats.source_of(one, self._late)
+            record.source = repeats.source_of(upload, self._late)
             record.is_timed_by_moodle = record.source == people.MOODLE
         history.write(self._results, self._history)
 
 
-def _preferred(team: Team) -> List[Graded]:
-    """The uploads that count even if another one is newer. Results of kits up
-    to 1.12 prefer the first member's, as those kits did, until a regrade."""
-    named = [one for one in team.uploads if one.student not in team.overruled]
-    if all(one.meta.get("sha256") and "content" not in one.meta
-           for one in named):
-        return sorted(named, key=lambda one: bool(one.meta.get("refused")))[:1]
-    return named if team.overruled else []
-
-
-def _about_choice(team: Team, other: Graded, chosen: Graded, lower: _Rank,
-                  higher: _Rank) -> str:
-    """Why the chosen upload has a higher rank than the other."""
-    if lower.has_work < higher.has_work:
-        why = "the other one has no work"
-    elif lower.earners < higher.earners:
-        why = "the other one is too late to earn points"
-    elif lower.is_preferred < higher.is_preferred:
-        why = "an override selects it" if team.overruled else (
-            "{1} is listed first and an older kit graded them; after a "
-            "regrade, the later one counts")
-    elif lower == higher:
-        why = "no times tell them apart, and {1} is listed first"
-    elif lower.is_flagged < higher.is_flagged:
-        why = "Canvas flags it as late, so it may be the later one"
-    elif lower.moment == repeats.EARLIEST:
-        why = "the other one has no time"
-    else:
-        why = "it is the later one"
-    return notice(
-        "partner-submitted", "{0} also submitted, but the upload of {1} "
-        f"counts for the team, because {why}", identity.label(other),
-        identity.label(chosen))
-
-
-def is_checked(one: Graded) -> bool:
-    """Whether hold_back() compares a row's time with the other attempts. The
-    staff fill a plain directory, so its changes need not be new attempts."""
-    return "upload" in one.meta and bool(one.meta.get("id"))
-
-
-def _follows_extension(one: Graded, late: Optional[Late]) -> bool:
-    """Whether an extension, and not the listed time, selects the commit."""
-    time = lateness.last_submitted(one, late)
-    return bool(
-        late and time and is_plain_clone(one.meta)
-        and lateness.is_extended(one, late)
-        and times.latest(time, late.zone) < lateness.deadline_of(one, late))
-
-
-def _commit_limit(one: Graded, time: Time,
-                  late: Optional[Late]) -> datetime.datetime:
-    if late and _follows_extension(one, late):
-        time = lateness.deadline_of(one, late)
-    limit = times.latest(time, late.zone if late else datetime.timezone.utc)
-    return limit.replace(second=limit.second or 59)  # Tables omit seconds.
-
-
-def cutoff(one: Graded, late: Optional[Late]) -> Optional[datetime.datetime]:
-    """The time up to which a clone's commits were graded; None for all."""
-    earlier = lateness.earlier_attempt(one)
-    time = times.from_iso(earlier.when) if earlier and earlier.when else \
-        lateness.last_submitted(one, late)
-    return _commit_limit(one, time, late) if time else None
-
-
-def _commit_at(commits: Sequence[Attempt],
-               limit: datetime.datetime) -> Optional[Attempt]:
-    """None for the newest commit, whose files are checked out."""
-    found = next((one for one in commits if one.when
-                  and datetime.datetime.fromisoformat(one.when) <= limit),
-                 Attempt(COMMIT, "", None))
-    return None if found == commits[0] else found._replace(when=None)
-
-
-def explanation(one: Graded, late: Optional[Late]) -> str:
-    """For the student, if not simply the last download was graded."""
-    attempt = graded_in(one.meta)
-    if one.meta.get("is_repeat"):
-        first = one.meta["counted_time"]
-        return "the same files were first submitted " + (
-            f"at {times.from_iso(first)}" if first else "on time")
-    if attempt is None:
-        return ""
-    if attempt.when is None:
-        limit = "extended deadline" if _follows_extension(
-            one, late) else "submission time"
-        return (f"commit {attempt.id[:10]} was graded, because later commits "
-                f"came after the {limit}"
-                if attempt.kind == COMMIT else "")
-    which = f"the submission of {times.from_iso(attempt.when)}" \
-        if attempt.when else "an earlier submission"
-    return f"{which} was graded, because the last was too late to earn points"
+def _as_facts(team: Team) -> selection.Team:
+    """Results of kits up to 1.12 prefer the first member's upload, as those
+    kits did, until a regrade."""
+    named = [row for row in team.uploads if row.student not in team.overruled]
+    if all(row.meta.get("sha256") and "content" not in row.meta
+           for row in named):
+        named = sorted(named,
+                       key=lambda row: bool(row.meta.get("refused")))[:1]
+    elif not team.overruled:
+        named = []
+    return selection.Team(
+        tuple(row.student for row in team.members), tuple(team.uploaders),
+        team.is_listed, tuple(row.student for row in named),
+        bool(team.overruled))

@@ -5,8 +5,10 @@ from __future__ import annotations
 import contextlib
 import datetime
 import itertools
+import pathlib
 import re
-from typing import Collection, Dict, Iterable, Iterator, List, Tuple
+from typing import (Collection, Dict, Iterable, Iterator, List, Optional,
+                    Tuple)
 
 from conclave.common import times
 from conclave.course.course_file import Assignment, CourseFile
@@ -14,7 +16,7 @@ from conclave.course.course_file import Assignment, CourseFile
 from ..common.notice import about, notice
 from ..common.trouble import Trouble
 from ..results.store import Graded
-from ..roster import identity, people
+from ..roster import identity, people, team_table
 from . import lateness, omitted_keys
 from .lateness import Late
 
@@ -185,9 +187,23 @@ def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
         if directory is not None:
             found += _unknown(directory, lab.extensions,
                               f"{_where(plan, name)}: extensions")
-            found += _unknown(directory, itertools.chain(*lab.partners),
+    for value in dict.fromkeys(section.partners for section
+                               in plan.sections.values() or [plan]):
+        if isinstance(value, pathlib.Path):
+            found += _about_teams(value, table_format[0], directory)
+        elif directory is not None:
+            found += _unknown(directory, itertools.chain(*value),
                               f"{_where(plan, '')}: partners")
     return list(dict.fromkeys(found))
+
+
+def _about_teams(path: pathlib.Path, encoding: str,
+                 directory: Optional[identity.Directory]) -> List[str]:
+    try:
+        teams, warnings = team_table.read(path, encoding)
+    except Trouble as error:
+        return [str(error)]
+    return warnings + (team_table.check(teams, directory) if directory else [])
 
 
 def _about_deadlines(plan: CourseFile) -> Iterator[str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import pathlib
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
 from ..common import sheet
 from ..common.notice import notice
@@ -34,6 +34,11 @@ class Manual:
     missing: Set[str] = field(default_factory=set)  # "Missing" in an export
     scope: str = ""  # as in a Column
     is_interview: bool = False
+    # The parts of each student's comment that are undeclared, and [team].
+    shareable: Dict[str, str] = field(default_factory=dict)
+    for_team: Dict[str, str] = field(default_factory=dict)
+    # What a student reads besides the comment that comes with the points.
+    more_comments: Dict[str, List[str]] = field(default_factory=dict)
 
     @property
     def is_personal(self) -> bool:
@@ -149,6 +154,13 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
                 warnings.append(notice(
                     "second-used", "{}; the second was used", text))
             manual.points[student] = (row["points"], row["comment"] or comment)
+            if row["comment"]:
+                manual.shareable[student] = row.get("shareable",
+                                                    row["comment"])
+                manual.for_team[student] = row.get("for_team", "")
+    for column in columns:
+        _keep_comments(column, found[first[column.name.lower()].name],
+                       directory)
     for column, _ in entered:  # Gradescope's rows without a submission
         manual = found[first[column.name.lower()].name]
         for student in _by_student(column, directory, True):
@@ -165,12 +177,29 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
     for column in columns:
         tables.setdefault(column.source, []).append(
             found[first[column.name.lower()].name])
+    teams: Dict[str, List[Graded]] = {}
+    for member in students:
+        teams.setdefault(member.meta.get("team") or submitter(member),
+                         []).append(member)
     for name, manual in found.items():
-        warnings += _share(name, manual, students, list(tables.values()))
+        warnings += _share(name, manual, teams.values(), list(tables.values()))
+        _share_comments(manual, teams.values())
     return found, warnings
 
 
-def _share(name: str, column: Manual, students: Sequence[Graded],
+def _keep_comments(column: Column, manual: Manual, directory: Directory
+                   ) -> None:
+    """Adds the comments of the rows that have no points. Trouble."""
+    for row in column.rows:
+        if row["points"] is None and "for_team" in row:
+            student = directory.find_row(
+                row["name"], row["ids"],
+                f"{column.source}, line {row['line']}")
+            manual.more_comments.setdefault(student, []).append(row["comment"])
+            manual.for_team[student] = row["for_team"]
+
+
+def _share(name: str, column: Manual, teams: Iterable[Sequence[Graded]],
            tables: Sequence[List[Manual]]) -> List[str]:
     """Fills the empty cells of a column from partners. Returns warnings."""
     if column.is_personal:
@@ -178,36 +207,49 @@ def _share(name: str, column: Manual, students: Sequence[Graded],
     # A comment may be about any column of its table.
     related = [other for table in tables
                if any(other is column for other in table) for other in table]
-    teams: Dict[str, List[Graded]] = {}
-    for row in students:
-        teams.setdefault(submitter(row), []).append(row)
-    filled = []
-    for row in students:
-        partner = _giver(column, teams[submitter(row)])
-        if row.student in column.points or partner is None:
-            continue
-        points, comment = column.points[partner.student]
-        is_private = any(other.is_personal or row.student in other.points
-                         for other in related)
-        column.shared[row.student] = points, "" if is_private else comment
-        if not row.meta.get("dropped"):
-            filled.append(f"{label(row)} (from {label(partner)})")
+    filled = {}
+    for team in teams:
+        partner = _giver(column, team)
+        for row in team:
+            if row.student in column.points or partner is None:
+                continue
+            is_private = any(other.is_personal or row.student in other.points
+                             for other in related)
+            column.shared[row.student] = (
+                column.points[partner.student][0], "" if is_private
+                else column.shareable.get(partner.student, ""))
+            if not row.meta.get("dropped"):
+                filled[row.student] = f"{label(row)} (from {label(partner)})"
     return [notice(
         "partners-points", "the empty cells of '{}' were filled with a "
         "partner's points for {}. Add [team] to the column's heading if that "
         "is right, or [personal] if each student earns these points alone",
-        name, "; ".join(filled))] if filled and not column.scope else []
+        name, "; ".join(text for _, text in sorted(filled.items())))
+    ] if filled and not column.scope else []
+
+
+def _share_comments(column: Manual, teams: Iterable[Sequence[Graded]]) -> None:
+    """Every member reads the comments that are declared [team]."""
+    for team in teams:
+        comments = [column.for_team.get(row.student, "") for row in team]
+        for row in team:
+            column.more_comments.setdefault(row.student, []).extend(
+                comment for comment in dict.fromkeys(comments)
+                if comment not in ("", column.for_team.get(row.student)))
 
 
 def _giver(column: Manual, team: Sequence[Graded]) -> Optional[Graded]:
     """The member whose points the others get. It is the one whose upload
     counts, or else any if they agree. If the column is not declared, it must
     be a member who has submitted."""
+    def counts(row: Graded) -> bool:
+        return not (row.meta.get("with") or row.meta.get("absent"))
+
     givers = [row for row in team if row.student in column.points
               and row.student not in column.missing
               and (column.scope == TEAM or row.meta.get("has_upload")
-                   or not row.meta.get("with"))]
-    givers = [row for row in givers if not row.meta.get("with")] or givers
+                   or counts(row))]
+    givers = list(filter(counts, givers)) or givers
     is_agreed = len({column.points[row.student][0] for row in givers}) == 1
     return givers[0] if is_agreed else None
 

@@ -8,8 +8,9 @@ difference is intended, an instructor sets the key in both sections.
 from __future__ import annotations
 
 import fnmatch
+import pathlib
 from dataclasses import replace
-from typing import FrozenSet, Iterator, List, Sequence, Set
+from typing import Iterator, List, Sequence, Set
 
 from conclave.course.course_file import Assignment, CourseFile
 from conclave.course.discover import Course
@@ -28,17 +29,19 @@ def _others(plan: CourseFile, section: Assignment) -> List[Assignment]:
             if other.title != section.title]
 
 
-def _teams(section: Assignment) -> Set[FrozenSet[str]]:
-    return {frozenset(map(str.casefold, team)) for team in section.partners}
+def _teams(section: Assignment) -> Set[str]:
+    """Each team as text, or the name of their table."""
+    if isinstance(section.partners, pathlib.Path):
+        return {section.partners.name}
+    return {" + ".join(sorted(map(str.casefold, team)))
+            for team in section.partners}
 
 
 def warnings(plan: CourseFile, section: Assignment) -> Iterator[str]:
     """The omissions that the course file alone shows."""
-    works_alone = "partners" in section.stated and not section.partners
     for other in _others(plan, section):
-        lost = sorted(" + ".join(sorted(team))
-                      for team in _teams(other) - _teams(section))
-        if lost and "partners" in other.stated and not works_alone:
+        lost = sorted(_teams(other) - _teams(section))
+        if lost and "partners" in other.stated - section.stated:
             yield notice(
                 "omitted-partners", "`partners` lacks teams of [lab {}], so a "
                 "member who submits nothing gets 0: {}. Repeat them, or write "

@@ -1,4 +1,4 @@
-"""Finds when files were first uploaded, so that uploading them again is free.
+"""Ties the times in tables to uploads, and notices repeated uploads.
 
 Most platforms give each upload an id, and then the history has a record for
 each. In a plain directory, a plain clone or Moodle, only the time changes. A
@@ -8,34 +8,19 @@ first, and a correction if --report does. A time in late.json is always final.
 
 from __future__ import annotations
 
-import datetime
-from typing import Iterator, NamedTuple, Optional, Sequence, Set
+from typing import Iterator, Optional, Sequence, Tuple
 
 from conclave.common import times
 
-from ..intake.attempt import graded_in, is_plain_clone
+from ..intake.attempt import is_plain_clone
 from ..results import store
 from ..results.history import Record
+from ..results.sources import Sources
 from ..results.store import Graded
 from ..roster import identity, people
 from . import lateness
 from .lateness import Late
-
-EARLIEST = datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
-
-
-class Seen(NamedTuple):
-    """One upload of some files."""
-
-    digests: Set[str]
-    when: str  # ISO; "" if Canvas says only that it was on time
-    is_stored: bool = False  # The time is from an earlier command's inputs.
-
-
-def moment(when: Optional[str], late: Optional[Late]) -> datetime.datetime:
-    """For ordering uploads. One without a time comes first."""
-    zone = late.zone if late else datetime.timezone.utc
-    return times.earliest(times.from_iso(when), zone) if when else EARLIEST
+from .selection import moment
 
 
 def last_time(upload: Graded, late: Optional[Late]) -> str:
@@ -43,12 +28,12 @@ def last_time(upload: Graded, late: Optional[Late]) -> str:
     return time.isoformat() if time else ""
 
 
-def digests(upload: Graded) -> Set[str]:
+def digests(upload: Graded) -> Tuple[str, ...]:
     """Uploads have the same files if they share a digest. Kits up to 1.12
     stored no "content"."""
     meta = upload.meta
-    return {meta.get("sha256") or "",
-            meta.get("content") or meta.get("work") or ""} - {""}
+    return tuple(filter(None, (meta.get("sha256"),
+                               meta.get("content") or meta.get("work"))))
 
 
 def source_of(upload: Graded, late: Optional[Late]) -> str:
@@ -68,9 +53,9 @@ def note(upload: Graded, records: Sequence[Record], late: Optional[Late]
     if has_ids or not records or not records[-1].times:
         return
     record, source = records[-1], source_of(upload, late)
-    when = record.times[-1]
+    when, due = record.times[-1], late.due if late else None
     if when and record.source in (None, source) and source != store.LATE \
-            and moment(when, late) < moment(last_time(upload, late), late):
+            and moment(when, due) < moment(last_time(upload, late), due):
         record.repeats[when] = source
 
 
@@ -81,27 +66,35 @@ def noted(upload: Graded, record: Record, late: Optional[Late]
             if source == source_of(upload, late))
 
 
-def seen(upload: Graded, records: Sequence[Record], late: Optional[Late]
-         ) -> Iterator[Seen]:
-    """The uploads of one student or group whose files and time are known."""
-    meta, last = upload.meta, last_time(upload, late)
-    is_canvas = identity.platform_of(upload) == people.CANVAS
-    attempt = graded_in(meta)
-    when = attempt.when if attempt and attempt.when is not None else last
-    if when or is_canvas and not meta.get("late"):
-        yield Seen(digests(upload), when)
-    if source_of(upload, late) == store.LATE:
-        return
-    for when, content in meta.get("earlier_contents", {}).items():
-        yield Seen({content}, when)
-    names = meta.get("submission") or ", ".join(meta.get("group_paths", ()))
-    for old in records:
-        whens = list(noted(upload, old, late))
-        if (old.work, old.submission) != (meta.get("sha256"), names):
-            if is_canvas and not old.is_late and "" in old.times:
-                whens.append("")
-            # A table may have had the last time before the last download.
-            whens += [when for when in old.times
-                      if when not in ("", last)][-1:]
-        for when in whens:
-            yield Seen({old.work, old.content}, when, is_stored=True)
+def is_checked(upload: Graded) -> bool:
+    """Whether mismatch() compares a row's time with the other attempts. The
+    staff fill a plain directory, so its changes need not be new attempts."""
+    return "upload" in upload.meta and bool(upload.meta.get("id"))
+
+
+def mismatch(upload: Graded, records: Sequence[Record], late: Optional[Late],
+             sources: Sources) -> str:
+    """Why a platform's work seems to have another attempt's time, if so."""
+    time = lateness.listed_time(upload, late)
+    if not time or not is_checked(upload) or \
+            lateness.follows_extension(upload, late):
+        return ""
+    when, work, why = time.isoformat(), upload.meta["sha256"], ""
+    is_moodle = source_of(upload, late) == people.MOODLE
+    records = [old for old in records if old.times]
+    own = [old for old in records if old.work == work]
+    if own and own[-1].times[-1] == when:
+        return ""
+    if any(old.times[-1] == when and old.times[0] for old in records):
+        why = (f"the submission has changed, but it still has the time "
+               f"{time}; give the new time, or grade the right download")
+    elif own and own[-1].is_timed_by_moodle and is_moodle \
+            and own[-1].times[-1] not in own[-1].repeats:
+        why = (f"Moodle now has the time {time}, but the graded files are "
+               f"from {times.from_iso(own[-1].times[-1])}; download the "
+               "submissions and the worksheet again")
+    why = why and "".join(sources.unless_reviewed(
+        why, f"{upload.student}: the time {time}", work))
+    if not why and is_moodle:
+        note(upload, own, late)  # The staff did not enter it.
+    return why

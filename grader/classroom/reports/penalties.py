@@ -48,7 +48,7 @@ class Term:
         labs = list(marks.full_marks(own))
         teams, warnings = everyone(results, own, inputs, labs)
         late = self.policy(results, inputs, teams, labs, warnings)
-        submitted = attempts.Attempts(results, teams, late)
+        submitted = attempts.Attempts(results, own, teams, late)
         submitted.hold_back(inputs.sources)
         rows, chosen = submitted.rows()
         directory = identity.Directory(rows)
@@ -63,7 +63,8 @@ class Term:
         sample = store.read_json(results / store.SAMPLE)
         policy = marks.Policy(late, decisions, points, inputs.excuses_missing,
                               sample and set(sample))
-        return Grades(own, rows, policy, marks.mark_all(rows, policy),
+        return Grades(submitted.in_use(own), rows, policy,
+                      marks.mark_all(rows, policy),
                       warnings + chosen + more + repeated, submitted)
 
     def penalties(self, results: pathlib.Path) -> List[lateness.Spent]:
@@ -103,7 +104,7 @@ class Term:
         inputs = self.inputs(results)
         teams, _ = everyone(results, own, inputs, labs)
         late = self.policy(results, inputs, teams, labs, [])
-        submitted = attempts.Attempts(results, teams, late)
+        submitted = attempts.Attempts(results, own, teams, late)
         if late and late.earlier:  # Its slip days may select another attempt.
             submitted.hold_back(inputs.sources)
         rows, _ = submitted.rows()
@@ -156,7 +157,7 @@ def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
     """For submissions that need not be graded yet. Trouble."""
     teams, _ = everyone(inputs.results, own, inputs, labs)
     term = Term(inputs.plan, inputs.table_format)
-    return attempts.Attempts(inputs.results, teams, term.policy(
+    return attempts.Attempts(inputs.results, own, teams, term.policy(
         inputs.results, inputs, teams, labs, []))
 
 

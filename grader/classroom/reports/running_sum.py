@@ -57,8 +57,10 @@ def grade_text(one: Graded, mark: Mark, gradebooks: Gradebooks = Gradebooks()
     if remarks:
         parts += ["", "Included above:", *remarks]
     if one.meta.get("has_upload"):
+        reason = one.meta.get("team_reason")
         parts += ["", "Your team's grade is for the upload of "
-                  f"{one.meta['with_name']}."]
+                  + one.meta["with_name"]
+                  + (f", because {reason}." if reason else ".")]
     elif one.meta.get("with"):
         parts += ["", f"Submitted together with {one.meta['with_name']}."]
     if mark.why:

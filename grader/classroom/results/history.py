@@ -33,6 +33,10 @@ class Record:
     source: Optional[str] = None  # of the last time
     # The times of earlier uploads of these files, each with its source.
     repeats: Dict[str, str] = field(default_factory=dict)
+    # Kits up to 1.13 did not store the following. See intake/attempt.py.
+    authors: List[str] = field(default_factory=list)  # of a platform's group
+    version: int = 0
+    serial: int = 0
 
 
 History = Dict[str, List[Record]]  # by student, the last graded one last
@@ -62,6 +66,11 @@ def record_of(history: History, one: Graded) -> Record:
                  Record(key[0], "", key[1], bool(one.meta.get("late"))))
     found.upload = one.meta.get("upload", "")
     found.content = one.meta.get("content", "")
+    found.version = one.meta.get("version", 0)
+    found.serial = one.meta.get("serial", 0)
+    if one.meta.get("partners") or "has_history" in one.meta:
+        found.authors = list(dict.fromkeys(
+            [*found.authors, one.student, *one.meta.get("partners", ())]))
     records[:] = [*(old for old in records if old is not found), found]
     return found
 

@@ -17,6 +17,7 @@ from . import store
 from .store import Graded
 
 Facts = Mapping[str, Any]  # what meta.json will say about a submission
+GONE = "is_gone"  # in a row's meta: the last download does not have it
 
 
 def listed(results: pathlib.Path) -> Dict[str, Any]:
@@ -50,7 +51,9 @@ def with_pending(results: pathlib.Path, graded: Sequence[Graded]
     reason in every row that has no usable result."""
     data = listed(results)
     rows = {one.student: dataclasses.replace(one, meta={
-        **one.meta, "pending": one.meta.get("trouble", "")}) for one in graded}
+        **one.meta, "pending": one.meta.get("trouble", ""),
+        GONE: one.student not in data.get("submissions", [one.student])})
+        for one in graded}
     for student, shown in data.get("submissions", {}).items():
         facts = data.get("expected", {}).get(student) or {  # an older kit's
             "submission": shown,

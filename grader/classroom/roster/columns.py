@@ -56,6 +56,8 @@ _WORDS = {
 _ROLE = {word: role for role, words in _WORDS.items()
          for word in words.split()}
 _VAGUE = ("time", "timestamp")  # used, with a warning
+# The headings of a column that says which attempt a row is about.
+VERSIONS = ("submissionid", "version")
 _ID_LIKE = re.compile(r".*(?:[\W_][Ii]d|ID|(?i:e-?mail|login|user ?name))")
 _NOT_A_STUDENT = re.compile(
     r"advis|instructor|tutor|partner|parent|course|class|section|group|team|"
@@ -109,7 +111,7 @@ def find(sheet: Sheet, chosen: Mapping[str, str]
             len(set(cells[at])) < len(cells[at])
         is_of_date = heading == "time" and "date" in known and \
             chosen.get("date") != SUBMITTED
-        if is_second_name or is_shared or is_of_date:
+        if is_second_name or is_shared or is_of_date or heading in VERSIONS:
             roles[at] = ""
     roles = [chosen.get(heading, role) for heading, role in zip(known, roles)]
     _check_times(sheet, headings, roles, cells)

@@ -17,6 +17,7 @@ from typing import Any, Dict, List, Sequence, Set, Tuple
 from ..common.notice import notice
 from ..common.trouble import CONFLICT, Trouble
 from ..intake import entries
+from ..intake.attempt import from_json
 from ..results import store
 from ..results.store import Graded
 from .drops import FORMER
@@ -228,6 +229,14 @@ def _take_times(one: Graded, person: Person, roster: Roster, deadline: str
     the later list wins, as it did then. Trouble."""
     warnings = []
     meta = one.meta
+    if person.attempt_times and meta.get("version"):
+        meta["attempt_times"] = {**meta.get("attempt_times", {}),
+                                 **person.attempt_times}
+        earlier = {str(from_json(attempt).version)
+                   for attempt in meta["offered"]}
+        usual = "" if earlier >= set(person.attempt_times) else person.when
+        person = dataclasses.replace(person, when=person.attempt_times.get(
+            str(meta["version"]), usual))
     for name, what in (("when", "submission time"), ("until", "extension")):
         time, source = getattr(person, name), meta.get(f"{name}_from")
         if name == "until" and time and time == deadline:

@@ -17,7 +17,7 @@ from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple, Union
 
 from .key_types import (DATES, GRADE, GUIDANCE_LEVELS, NAMES, NUMBER, PATH,
                         PERCENT, POINTS, SOLUTIONS, SWITCH, SWITCH_OR_PATH,
-                        TEAMS, TEXT, TITLE, WHOLE_PERCENT, Teams, Type,
+                        TEAMS, TEXT, TITLE, WHOLE_PERCENT, Partners, Type,
                         choice)
 from .spec import SAFETY_PERCENT
 
@@ -74,10 +74,11 @@ class SharedKeys:
         WHOLE_PERCENT, SAFETY_PERCENT, STUDENTS,
         "The share that a lab with safety tests "
         "[withholds](instructor.md#how-labs-are-scored): 0 to 100, or `off`")
-    partners: Teams = key(
+    partners: Partners = key(
         TEAMS, (), STAFF,
         "One team per indented line: `ann, bob`, or `Alder, Ann + Birch, "
-        "Bob`. If it is empty, students work alone.")
+        "Bob`; or a [table of teams](attempts.md#partners), such as "
+        "`groups.csv`. If it is empty, students work alone.")
     scale: bool = key(
         SWITCH, False, STAFF,
         "`on` [posts](posting.md#posting-grades) grades on the platform's "

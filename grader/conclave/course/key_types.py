@@ -7,7 +7,8 @@ import difflib
 import os
 import pathlib
 import re
-from typing import Any, Callable, Dict, Iterable, Mapping, NamedTuple, Tuple
+from typing import (Any, Callable, Dict, Iterable, Mapping, NamedTuple, Tuple,
+                    Union)
 
 from basics import lab_names
 
@@ -17,6 +18,7 @@ FORMS = ("objects", "source")  # of a supplied lab; the first is the default
 RELEASED = "released"          # a third form: by `make reference`
 GUIDANCE_LEVELS = ("guided", "goals", "open")  # see guidance.py
 Teams = Tuple[Tuple[str, ...], ...]  # each has the names of partners
+Partners = Union[Teams, pathlib.Path]  # or a table of teams
 
 
 class Context(NamedTuple):
@@ -111,8 +113,10 @@ def _solutions(text: str, context: Context) -> Dict[str, str]:
     return found
 
 
-def _teams(text: str, _: Context) -> Teams:
-    """Lines such as "ann, bob", or "Alder, Ann + Birch, Bob"."""
+def _partners(text: str, context: Context) -> Partners:
+    """Lines such as "ann, bob" or "Alder, Ann + Birch, Bob", or a file."""
+    if re.fullmatch(r".+\.(csv|tsv|txt|xlsx?|ods)", text, re.IGNORECASE):
+        return context.base / os.path.expanduser(text)
     teams = []
     for line in filter(str.strip, text.splitlines()):
         sign = next((sign for sign in (" + ", ";", "&", ":") if sign in line),
@@ -120,7 +124,7 @@ def _teams(text: str, _: Context) -> Teams:
         team = tuple(filter(None, map(str.strip, line.split(sign))))
         if len(team) < 2:
             raise ValueError(f"write '{line.strip()}' in the form 'ann, bob', "
-                             "with one team per line")
+                             "with one team per line, or name a .csv file")
         teams.append(team)
     return tuple(teams)
 
@@ -169,5 +173,6 @@ POINTS = Type(_points, _joined_pairs(", "))
 DATES = Type(lambda text, _: _pairs(text, "bob: 2027-02-08"),
              _joined_pairs("\n"))
 SOLUTIONS = Type(_solutions, _joined_pairs(", "))
-TEAMS = Type(_teams, lambda teams: "\n".join(map(" + ".join, teams)),
-             may_be_empty=True)
+TEAMS = Type(
+    _partners, lambda teams: str(teams) if isinstance(teams, pathlib.Path)
+    else "\n".join(map(" + ".join, teams)), may_be_empty=True)

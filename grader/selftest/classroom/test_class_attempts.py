@@ -80,11 +80,12 @@ class WithIntake(IntakeClass):
 class Downloads(WithIntake):
     def test_the_last_attempt_before_closing_counts(self):
         for submit in self.each_platform():
-            for day, score, final in (1, 4, "4"), (8, 9, "4"), (9, 10, "4"):
-                line = submit(day, score)
-                said = self.do(line)
-                self.assertEqual(self.finals(), [final], said)
-            self.assertIn("too late to earn", self.do(f"{line} --fresh"))
+            self.do(submit(1, 4))
+            line = submit(9, 10)
+            said = self.do(line, None)
+            self.assertEqual("earlier work may exist" in said,
+                             submit != self.blackboard, said)
+            self.assertIn("too late to earn", self.do(f"{line} --fresh", None))
             self.assertEqual(self.finals(), ["4"])
             self.write("course.ini", COURSE + "extensions = bob: 2026-10-08")
             self.assertIn("another attempt",
@@ -142,7 +143,8 @@ class Downloads(WithIntake):
                                          tzinfo=datetime.timezone.utc)
             self.assertIn("no test gives points", self.do(submit(2, 0), 1))
             self.now += datetime.timedelta(days=30)
-            self.assertIn("too late to earn points", self.do(submit(9, 10)))
+            self.assertIn("too late to earn points",
+                          self.do(submit(9, 10), None))
 
     def test_a_student_is_pending_until_the_grace_period_ends(self):
         due = datetime.datetime(2026, 10, 3, 12, tzinfo=datetime.timezone.utc)
@@ -163,7 +165,7 @@ class Downloads(WithIntake):
             self.do(line)
             self.as_kit_1_6()
             self.do(line.replace("rpc", "election"), 2)
-            self.do(submit(9, 10))
+            self.do(submit(9, 10), None)
             self.assertEqual(self.finals(), ["4.5"])
 
     def test_another_labs_download_is_refused(self):

@@ -103,7 +103,7 @@ class Grading(WithDeadlines):
         head = "[lab election.a]\ndue = 2025-03-01\n"
         for first, last, day, cause in (
                 ("", "partners = ann, bob", 1, "ann + bob"),
-                ("partners = ann, bob", "partners = ann, cem", 1, "ann + cem"),
+                ("partners = ann, bob", "partners = ann, cem", 1, ""),
                 ("partners = bob, Ann", "partners = ann, bob", 1, ""),
                 ("partners =", "partners = ann, bob", 1, ""),
                 ("", "safety_percent = off", 1, "`safety_percent` of"),

@@ -80,6 +80,33 @@ TEAM_KITS = ("354719f2", "0bcb6f6b", "06caabf1", "b101a9b6", "f63cac10",
              "4a2b07ea", "ace6937f", "809f47b1")
 
 
+def export(top, *submissions):
+    """Gradescope's. Each submission has a day, code and names."""
+    files = {f"{top}/submission_metadata.yml": ""}
+    for day, code, *names in submissions:
+        number = f"{day}{len(code)}"
+        files[f"{top}/submission_{number}/1-rpc/a.c"] = f"int {code};"
+        files[f"{top}/submission_metadata.yml"] += (
+            f"submission_{number}:\n  :submitters:\n"
+            + "".join(f"  - :name: {name}\n" for name in names)
+            + f"  :created_at: 2026-10-0{day} 10:00:00 Z\n")
+    return files, (f"{top} --lab rpc --grader ../rpc.py --allow-weak-sandbox "
+                   "--twice 0 --manual q.csv")
+
+
+# Ada's earlier attempt counts. Kit 1.13 left bea in her old group, and took
+# eve's personal points.
+EXPORTS = [
+    export("first", (1, "good", "ada"), (1, "bad", "bea", "ben")),
+    export("second", (9, "bad", "ada"), (1, "bad", "ben"),
+           (2, "good too", "cem", "bea"), (8, "good again", "eve"))]
+EXPORTS[0][0].update({
+    "course.ini": "[course]\nname = C\nzone = UTC\n[late]\n"
+                  "closed_after_days = 3\n[lab rpc]\ndue = 2026-10-01\n",
+    "q.csv": "name,Quiz (5) [personal]\nada,1\nbea,1\nben,1\n"})
+EXPORTS[1][0]["q.csv"] = EXPORTS[0][0]["q.csv"] + "cem,1\neve,1\n"
+
+
 class Older(Results):
     today = []  # what this kit makes of the whole sequence
 
@@ -195,19 +222,26 @@ class Older(Results):
         self.write("rpc.py", (SUPPORT / "fake_grade.py").read_text())
         for commit in TEAM_KITS if IS_FULL else TEAM_KITS[-1:]:
             with self.subTest(commit):
-                self.check_teams(commit)
+                self.check_teams(commit, TEAMS,
+                                 {"ada": "5", "abe": "5", "fay": "1"})
 
-    def check_teams(self, commit):
+    def test_stored_attempts_keep_their_grades_unless_those_were_wrong(self):
+        self.write("rpc.py", (SUPPORT / "fake_grade.py").read_text().replace(
+            "finished=True", "finished=True, seconds=1"))
+        # Ben is listed because he loses his partner.
+        self.check_teams("fa8d7a63", EXPORTS,
+                         {"bea": "2", "ben": "1", "eve": "1"})
+
+    def check_teams(self, commit, steps, corrected):
         def finals():
             rows = self.table(f"{commit}/rpc-results/marks.csv", "student")
             return {name: row["final"] for name, row in rows.items()}
 
         shutil.rmtree(self.folder / "kit", ignore_errors=True)
         self.extract(commit)
-        self.play(self.folder / "kit", commit, TEAMS)
+        self.play(self.folder / "kit", commit, steps)
         before = finals()
         self.play(ROOT, commit, [({}, "--report rpc-results")])
-        corrected = {"ada": "5", "abe": "5", "fay": "1"}
         self.assertEqual(finals(), {**before, **corrected}, self.said)
         self.assertEqual(re.findall(r"(?m)^  (\w+): .* -> ", self.said),
                          sorted(corrected))

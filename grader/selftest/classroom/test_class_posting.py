@@ -148,7 +148,8 @@ class Manual(Class):
         for text in (
                 "name,Questions (20),comment\nAda Alder,17.5,Good\n2,0,\n",
                 "id;Questions;Out of;Notes\n1;17,5;20;Good\n2;0;20;\n",
-                "id,Questions,Total,comment\nmax,20,,\n1,17.5,9,Good\n2,0,,\n",
+                "id,Questions,Total,comment\nmax,20,,\n1,17.5,17.5,Good\n"
+                "2,0,,\n",
                 "id,Q1 /5,Q2 /15,comment\n1,5,12.5,Good\n2,0,0,\n"):
             self.manual(text, status=0)
             self.assertEqual(self.points(), [(25.5, 30), (4, 30)], text)

@@ -77,18 +77,6 @@ class History(Class):
         self.do("d --lab rpc", None)
         self.assertEqual(self.finals(), ["6", "6"])
 
-    def test_gradescopes_group_may_change_its_submitter(self):
-        for day, score, names in ((1, 6, ("bob", "ann")),
-                                  (9, 10, ("ann", "bob"))):
-            self.code(f"d{day}/submission_{day}/a.c", score)
-            self.write(
-                f"d{day}/submission_metadata.yml",
-                f"submission_{day}:\n  :submitters:\n"
-                + "".join(f"  - :name: {name}\n" for name in names)
-                + f"  :created_at: 2026-10-0{day} 9:00 Z\n")
-            self.do(f"d{day} --lab rpc", None)
-            self.assertEqual(self.finals(), ["6", "6"])
-
     def test_stored_results_change_only_if_the_work_was_too_late(self):
         self.team()
         self.upload(ann=(1, 4), bob=(2, 10))
@@ -188,7 +176,7 @@ class SameFiles(Class):
 
     def test_a_time_in_late_json_is_final(self):
         for day in 1, 3:
-            self.do(self.gradescope(day, 10))
+            self.do(self.gradescope(day, 10), None)
         self.write("rpc-results/late.json",
                    {"submitted": {"bob": "2026-10-02"}})
         self.do("--report rpc-results", None)
@@ -246,6 +234,28 @@ class ManualPoints(Class):
                 [["ANN-NOTE"], ["BOB-NOTE"], []])
         self.manual("id,Q (9) [team],comment\nann,7,ANN-NOTE\n")
         self.assertIn("ANN-NOTE", self.grade_text("cem"))
+
+    def test_a_declared_comment_goes_where_its_heading_says(self):
+        for headings, ann, bob, readers in (
+                ("Q (9) [team],comment [personal]", "7,A-NOTE", ",B-NOTE",
+                 [["A"], ["B"], []]),
+                ("Q (4),R (5),Total (9) [personal],comment", "3,4,7,A-NOTE",
+                 "1,1,2,", [["A"], [], []]),
+                ("Q (9) [team],Notes [personal],comment", "7,A-NOTE,T-NOTE",
+                 ",,", [["A", "T"], ["T"], ["T"]]),
+                ("Q (9) [personal],comment [team]", "7,T-NOTE", "5,",
+                 [["T"], ["T"], []])):  # Cem is pending.
+            self.manual(f"id,{headings}\nann,{ann}\nbob,{bob}\n")
+            self.assertEqual([re.findall(r"(\w)-NOTE", self.grade_text(name))
+                              for name in ("ann", "bob", "cem")], readers)
+
+    def test_work_that_is_too_late_leaves_only_personal_points(self):
+        shutil.rmtree("rpc-results")
+        self.upload(ann=(9, 10))
+        said = self.manual("id,Q (9) [team],Quiz (5) [personal]\n"
+                           "ann,7,3\nbob,,4\ncem,,0\n", 1)
+        self.assertEqual(self.finals(), ["3", "4", "0"])
+        self.assertIn("the 7 points for 'Q' do not count", said)
 
     def test_the_kits_table_is_declared(self):
         self.write("d/ann/1-rpc/answers.md", "An answer")

@@ -1,4 +1,4 @@
-"""Generates whole terms with slips, and compares them with term_model.py.
+"""Generates whole terms with slips, and compares them with models.
 
 TERM_SEEDS=2000 runs more terms, and TERM_SEEDS=17:18 only seed 17. Terms
 with git clones are slower, so only every fourth seed has one.
@@ -10,12 +10,14 @@ import pathlib
 import shutil
 import unittest
 
+from full_run import IS_FULL
 from instant_class import InstantClass
 from intake_class import IntakeClass
+from schedule_terms import ScheduleTerm
 from term_clones import CloneTerm
 from term_slips import SlipperyTerm
 
-SLOW = 15
+SLOW = 25
 
 
 def run_terms(test, kind, usual, step, cases):
@@ -47,6 +49,14 @@ class Terms(InstantClass):
             "slip days decide", "first times", "corrected times",
             "too late for a team", "absent partners", "withheld comments",
             "shared undeclared points"})
+
+
+@unittest.skipUnless(shutil.which("git"), "needs git")
+class Schedules(IntakeClass):
+    def test_a_grade_does_not_depend_on_the_downloads_or_is_named(self):
+        run_terms(self, ScheduleTerm, "200" if IS_FULL else "11", 1, {
+            "tidy terms", "grades that differ", "earlier work may exist",
+            "fetched attempts", "replaced uploads"})
 
 
 @unittest.skipUnless(shutil.which("git"), "needs git")

@@ -79,7 +79,7 @@ class Downloads(unittest.TestCase):
         self.assertRegex(" ".join(one.student for one in found).lower(),
                          "jane_?doe")
         self.assertEqual(left, [])
-        self.assertEqual(any(one.offered for one in found), platform == "blackboard")
+        self.assertEqual(any(one.offered for one in found), platform in ("blackboard", "gradescope"))
         return found
 
     def test_every_platform_gives_the_whole_class(self):

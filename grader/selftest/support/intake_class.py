@@ -1,5 +1,6 @@
 """Runs grade-class commands with the real intake and a stand-in grader."""
 
+import functools
 import os
 import pathlib
 import re
@@ -7,7 +8,7 @@ from unittest import mock
 
 from class_results import one_lab, one_test
 from classroom.grading import grading, one
-from classroom.intake import classroom50, platforms
+from classroom.intake import classroom50, lab_of_file, platforms
 from classroom.results import store
 from instant_class import InstantClass
 
@@ -16,6 +17,8 @@ COURSE = ("[course]\nname = C\nzone = UTC\n[late]\npercent_a_day = 10\n"
           "[lab rpc]\ndue = 2026-10-01\n")
 SCORES = ("username,first_name,last_name,email,section,score,max_score,"
           "datetime,submission_tag,submitted_by,review_url,late,override\n")
+# Each submission is compared with all of the kit's files.
+DIGEST = functools.cache(lab_of_file.digest)
 
 
 def run_grader(command, _scratch, output, *_):
@@ -35,10 +38,11 @@ class IntakeClass(InstantClass):
     def setUp(self):
         super().setUp()
         os.environ["CONCLAVE_COURSE"] = str(self.write("course.ini", COURSE))
-        patch = mock.patch.multiple(grading, run=run_grader,
-                                    copy_build=lambda _: None)
-        patch.start()
-        self.addCleanup(patch.stop)
+        for patch in (mock.patch.multiple(grading, run=run_grader,
+                                          copy_build=lambda _: None),
+                      mock.patch.object(lab_of_file, "digest", DIGEST)):
+            patch.start()
+            self.addCleanup(patch.stop)
 
     def _grade_all(self, options, chosen, found, bench):
         return [one.grade_one(bench, entry) for entry in found]

@@ -147,7 +147,7 @@ def points_of(facts, lab, student, column):
               for who in sorted(team_of(facts, lab, student))
               if who in cells and cells[who][0] != MISSING
               and (scope == TEAM or who in lab.work)}
-    if scope == PERSONAL or author is None:
+    if scope == PERSONAL:
         return None, None
     if author in givers:
         return givers[author], author
@@ -178,11 +178,12 @@ def _grade(facts, lab, student):
            if who == student}
     if own.get("total") == EXCUSED or student in lab.canvas_ex:
         return EXCUSED, 0
-    earned, most, is_pending = score, TESTS, False
+    earned, most, is_pending, personal = score, TESTS, False, 0
     for column in columns_of(lab):
         points, _ = points_of(facts, lab, student, column)
         is_pending |= points is None and author is not None
         earned, most = earned + (points or 0), most + MANUAL[column][0]
+        personal += (points or 0) if MANUAL[column][1] == PERSONAL else 0
     earned += max(0, own.get("lab", score) + own.get("bonus", 0)) - score
     extension, _ = lab.extensions.get(student, (0, ""))
     policy = policy_of(facts, lab)
@@ -193,7 +194,7 @@ def _grade(facts, lab, student):
         free = 0
     if "total" in own:
         return (own["total"], most), free
-    final = round(earned * (100 - percent) / 100, 2)
+    final = max(round(earned * (100 - percent) / 100, 2), personal)
     return PENDING if is_pending else (final, most), free
 
 

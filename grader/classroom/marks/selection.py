@@ -1,0 +1,323 @@
+"""Decides which attempt counts for each student, and why.
+
+    choices = select(attempts, teams, policy)
+
+Nothing else chooses among attempts. The function is pure: grading calls it to
+learn which files to grade, and every report calls it again.
+
+1. Each uploader has one finalist: the last upload, unless an earlier attempt
+   is too late for fewer of the students who would share it.
+2. In a team that the staff have listed, the best finalist counts for all
+   members. A group on a platform shares only what it submitted together, so a
+   student who changes groups takes his or her own attempts along.
+3. Files keep the first time at which they were uploaded.
+"""
+
+from __future__ import annotations
+
+import datetime
+import enum
+from typing import (Callable, Container, Dict, Iterable, List, Mapping,
+                    NamedTuple, Optional, Sequence, Tuple)
+
+from conclave.common import times
+
+from ..intake.attempt import COMMIT, DOWNLOAD, Attempt
+
+EARLIEST = datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
+
+
+class Team(NamedTuple):
+    """A student without a partner is a team of one."""
+
+    members: Tuple[str, ...]
+    uploaders: Tuple[str, ...]  # whose attempts may count, in the listed order
+    is_listed: bool = False     # by the staff, and not only by a platform
+    preferred: Tuple[str, ...] = ()  # uploaders who beat a later upload
+    has_override: bool = False  # Otherwise an older kit's rule prefers them.
+
+
+class CommitLimit(NamedTuple):
+    """Later commits of a plain clone do not count."""
+
+    moment: datetime.datetime
+    name: str  # for the student
+
+
+class Policy(NamedTuple):
+    enrolled: Container[str]
+    is_too_late: Callable[[str, str], bool]  # for a student, at an ISO time
+    due: Optional[datetime.datetime] = None  # in the course's zone
+    commit_limits: Mapping[str, CommitLimit] = {}  # by the clone's home
+
+
+class Why(enum.Enum):
+    """Why one finalist beats another. {name} is the winner's uploader."""
+
+    NO_WORK = "the other one has no work"
+    TOO_LATE = "the other one is too late to earn points"
+    OVERRIDE = "an override selects it"
+    LATER = "it is the later one"
+    # With the following reasons, the order of the uploads is not certain.
+    OLDER_KIT = ("{name} is listed first and an older kit graded them; after "
+                 "a regrade, the later one counts")
+    FLAGGED = "Canvas flags it as late, so it may be the later one"
+    UNTIMED = "the other one has no time"
+    SERIAL = "the platform gave it a higher number, so it may be the later one"
+    FIRST = "no times tell them apart, and {name} is listed first"
+
+    @property
+    def is_certain(self) -> bool:
+        return self in (Why.NO_WORK, Why.TOO_LATE, Why.OVERRIDE, Why.LATER)
+
+
+class Finalist(NamedTuple):
+    uploader: str
+    attempt: Attempt
+
+    @property
+    def is_last(self) -> bool:
+        return self.uploader in self.attempt.last_of
+
+
+class Choice(NamedTuple):
+    """The students who get the same Choice share the result."""
+
+    winner: Finalist  # Its files are available.
+    when: str         # the time that counts; "" if there is none
+    reason: str       # "" if it is simply the last upload
+    first: Optional[Attempt]    # the same files earlier, if their time counts
+    missing: Optional[Attempt]  # It would count if its files were available.
+    rivals: Tuple[Tuple[Finalist, Why], ...]  # with other files
+    too_late: Tuple[Attempt, ...]  # last uploads that earn a member nothing
+    # The members because of whom a last upload was passed over, although it
+    # earns points for the others.
+    shut_out: Tuple[str, ...]
+
+
+class Selection(NamedTuple):
+    choices: Dict[str, Choice]  # by student, if there is any attempt
+    finalists: List[Finalist]   # Grading needs a result for each.
+
+
+def select(attempts: Iterable[Attempt], teams: Iterable[Team], policy: Policy
+           ) -> Selection:
+    """Of two equal attempts of one student, the first in `attempts` counts."""
+    by_author: Dict[str, List[Attempt]] = {}
+    commits: Dict[str, List[Attempt]] = {}
+    for attempt in attempts:
+        if attempt.kind == COMMIT:
+            commits.setdefault(attempt.home, []).append(attempt)
+            continue
+        for author in attempt.authors:
+            by_author.setdefault(author, []).append(attempt)
+    found = Selection({}, [])
+    for team in teams:
+        parts = [team] if team.is_listed else [
+            Team((member,), (member,)) for member in team.members]
+        for part in parts:
+            contest = _Contest(part, by_author, commits, policy)
+            finalists = contest.finalists(needs_files=True)
+            if finalists:
+                found.finalists.extend(finalists)
+                found.choices.update(
+                    dict.fromkeys(part.members, contest.decide(finalists)))
+    return found
+
+
+def moment(when: Optional[str], due: Optional[datetime.datetime]
+           ) -> datetime.datetime:
+    """Orders uploads. One without a time comes first."""
+    zone = due.tzinfo if due else datetime.timezone.utc
+    return times.earliest(times.from_iso(when), zone) if when else EARLIEST
+
+
+class _Rank(NamedTuple):
+    """Of a finalist. The highest counts."""
+
+    earns_points: bool
+    punctuality: int  # minus the number of members for whom it is too late
+    has_work: bool
+    is_preferred: bool
+    is_flagged: bool
+    moment: datetime.datetime
+    serial: int
+
+
+class _Contest:
+    """The attempts of one listed team, or of one student."""
+
+    def __init__(self, team: Team, by_author: Mapping[str, Sequence[Attempt]],
+                 commits: Mapping[str, Sequence[Attempt]], policy: Policy):
+        self._team, self._policy = team, policy
+        self._by_author, self._commits = by_author, commits
+
+    def _moment(self, attempt: Attempt) -> datetime.datetime:
+        return moment(attempt.when, self._policy.due)
+
+    def _sharers(self, attempt: Attempt) -> List[str]:
+        """The students who would get the attempt's grade."""
+        students = self._team.members
+        if not self._team.is_listed:
+            is_last = students[0] in attempt.last_of
+            students = attempt.last_of if is_last else attempt.authors
+        return [name for name in students if name in self._policy.enrolled]
+
+    def _shut_out(self, attempt: Attempt) -> List[str]:
+        """An attempt without a time counts as on time."""
+        return [name for name in self._sharers(attempt) if attempt.when
+                and self._policy.is_too_late(name, attempt.when)]
+
+    def _is_worthless(self, attempt: Attempt) -> bool:
+        return 0 < len(self._shut_out(attempt)) == len(self._sharers(attempt))
+
+    def _last_uploads(self, uploader: str) -> List[Attempt]:
+        return [attempt for attempt in self._by_author.get(uploader, ())
+                if uploader in attempt.last_of]
+
+    def finalists(self, needs_files: bool) -> List[Finalist]:
+        found = []
+        for uploader in self._team.uploaders:
+            own = [attempt for attempt in self._by_author.get(uploader, ())
+                   if attempt.has_files or not needs_files]
+            if not own:
+                continue
+            best = self._best_of(uploader, own)
+            commit = self._commit_of(best)
+            if commit.has_files or not needs_files:
+                best = commit
+            found.append(Finalist(uploader, best))
+        return found
+
+    def _best_of(self, uploader: str, own: Sequence[Attempt]) -> Attempt:
+        def rank(attempt: Attempt) -> Tuple[object, ...]:
+            is_useful = not self._is_worthless(attempt)
+            time = self._moment(attempt) if attempt.when else \
+                self._policy.due or EARLIEST
+            return (is_useful,
+                    -len(self._shut_out(attempt)) if is_useful else 0,
+                    uploader in attempt.last_of, attempt.version, time,
+                    attempt.serial, attempt.is_listed)
+
+        unbeatable = [attempt for attempt in own if uploader in attempt.last_of
+                      and not self._shut_out(attempt)]
+        return max(unbeatable or own, key=rank)
+
+    def _commit_of(self, attempt: Attempt) -> Attempt:
+        """In a plain clone, the files are those of the last commit in time."""
+        limit = self._policy.commit_limits.get(attempt.home)
+        commits = self._commits.get(attempt.home)
+        if attempt.kind != DOWNLOAD or not limit or not commits:
+            return attempt
+        for commit in commits:
+            if commit.when and self._moment(commit) <= limit.moment:
+                # The newest commit is checked out.
+                return attempt if commit is commits[0] else attempt._replace(
+                    kind=COMMIT, id=commit.id, digests=commit.digests,
+                    has_work=commit.has_work)
+        return attempt._replace(kind=COMMIT, id="")
+
+    def _rank(self, finalist: Finalist) -> _Rank:
+        attempt = finalist.attempt
+        is_preferred = finalist.uploader in self._team.preferred
+        has_work = attempt.has_work or is_preferred
+        return _Rank(has_work and not self._is_worthless(attempt),
+                     -len(self._shut_out(attempt)), has_work, is_preferred,
+                     attempt.is_late and not attempt.when,
+                     self._moment(attempt), attempt.serial)
+
+    def _why(self, winner: Finalist, loser: Finalist) -> Why:
+        high, low = self._rank(winner), self._rank(loser)
+        if low.has_work < high.has_work:
+            return Why.NO_WORK
+        if low.punctuality < high.punctuality:
+            return Why.TOO_LATE
+        if low.is_preferred < high.is_preferred:
+            return Why.OVERRIDE if self._team.has_override else Why.OLDER_KIT
+        if low.is_flagged < high.is_flagged:
+            return Why.FLAGGED
+        if low.moment < high.moment:
+            return Why.LATER if loser.attempt.when else Why.UNTIMED
+        return Why.SERIAL if low.serial < high.serial else Why.FIRST
+
+    def decide(self, finalists: Sequence[Finalist]) -> Choice:
+        best = max(finalists, key=self._rank)
+        # Among identical uploads the first counts, so a copy changes nothing.
+        copies = [finalist for finalist in finalists
+                  if _is_same(finalist.attempt, best.attempt)]
+        winner = copies[0]
+        rivals = {finalist.attempt: (finalist, self._why(best, finalist))
+                  for finalist in reversed(finalists)
+                  if finalist not in copies}
+        ideal = max(self.finalists(needs_files=False), key=self._rank).attempt
+        too_late = tuple(dict.fromkeys(
+            attempt for uploader in self._team.uploaders
+            for attempt in self._last_uploads(uploader)
+            if self._shut_out(attempt)))
+        when, first = self._time_of(winner.attempt)
+        return Choice(
+            winner, when, self._reason(winner, first), first,
+            None if ideal.has_files else ideal,
+            tuple(reversed(rivals.values())), too_late,
+            self._passed_over_for(too_late, best.attempt))
+
+    def _passed_over_for(self, too_late: Sequence[Attempt], best: Attempt
+                         ) -> Tuple[str, ...]:
+        least = len(self._shut_out(best))
+        names: List[str] = []
+        for attempt in too_late:
+            shut_out = self._shut_out(attempt)
+            if least < len(shut_out) and not self._is_worthless(attempt) \
+                    and not _is_same(attempt, best):
+                names += shut_out
+        return tuple(dict.fromkeys(names))
+
+    def _time_of(self, attempt: Attempt) -> Tuple[str, Optional[Attempt]]:
+        """The time that counts, and the earlier upload of the same files if
+        that saves the attempt from being late."""
+        own, due = attempt.when or "", self._policy.due
+        if due is None:
+            return own, None
+        authors = self._team.uploaders if self._team.is_listed \
+            else attempt.authors
+        first = min(
+            (other for author in authors
+             for other in self._by_author.get(author, ())
+             if _is_same(other, attempt)
+             and (other.when or other.is_punctual)),
+            key=lambda other: (self._moment(other), not other.is_listed),
+            default=attempt)
+        is_late = self._moment(attempt) > due if own else attempt.is_late
+        is_earlier = self._moment(first) < self._moment(attempt) or \
+            not own and first is not attempt
+        # The files of the last upload may count with an earlier time.
+        is_repeat = attempt.kind == DOWNLOAD and not attempt.is_listed
+        if is_late and is_earlier or is_repeat:
+            return first.when or "", first
+        return own or first.when or "", None
+
+    def _reason(self, winner: Finalist, first: Optional[Attempt]) -> str:
+        attempt = winner.attempt
+        if first:
+            return "the same files were first submitted " + (
+                f"at {times.from_iso(first.when)}" if first.when
+                else "on time")
+        if attempt.kind == COMMIT:
+            return (f"commit {attempt.id[:10]} was graded, because later "
+                    "commits came after the "
+                    f"{self._policy.commit_limits[attempt.home].name}")
+        if winner.is_last:
+            return ""
+        which = f"the submission of {times.from_iso(attempt.when)}" \
+            if attempt.when else "an earlier submission"
+        is_lost = not any(last.has_files for last
+                          in self._last_uploads(winner.uploader))
+        return f"{which} was graded, because " + (
+            "the files of the last are missing" if is_lost
+            else "the last was too late to earn points")
+
+
+def _is_same(attempt: Attempt, other: Attempt) -> bool:
+    """Whether two attempts are known to have the same code and answers."""
+    return attempt == other or \
+        not set(attempt.digests).isdisjoint(other.digests)

@@ -1,0 +1,82 @@
+"""Teams from a table that the course file names."""
+
+import os
+import pathlib
+
+from classroom.marks import doubts
+from conclave.course import course_file
+from intake_class import COURSE, IntakeClass
+from paths import ROOT
+
+HEADER = ("name,canvas_user_id,user_id,login_id,sections,group_name,"
+          "canvas_group_id,group_id\n")
+ANN = '"Alder, Ann",101,41001,ann,A,Team 1,55,\n'
+BOB = '"Birch, Bob",102,41002,bob,A,Team 1,55,\n'
+CEM = '"Cedar, Cem",103,41003,cem,A,,,\n'
+
+
+class TeamTable(IntakeClass):
+    def setUp(self):
+        super().setUp()
+        self.write("r.csv", "name,id\nAnn Alder,ann\nBob Birch,bob\n"
+                   "Cem Cedar,cem\n")
+        self.course("roster = r.csv\npartners = groups.csv")
+        self.code("d/alderann_101_7001_a.c", 9)
+        self.code("d/cedarcem_103_7002_a.c", 4)
+
+    def course(self, keys, lab=""):
+        self.write("course.ini",
+                   COURSE.replace("[late]", f"{keys}\n[late]") + lab)
+
+    def grade(self, table, status=0):
+        self.write("groups.csv", table)
+        return self.do("d --lab rpc", status)
+
+    def grades(self):
+        return [row["final"] for _, row in sorted(
+            self.table("rpc-results/marks.csv", "name").items(),
+            key=lambda item: item[0].lower())]
+
+    def test_the_usual_tables_are_read(self):
+        for table in (HEADER + ANN + BOB + CEM, HEADER + ANN + BOB + ANN,
+                      "groupName,UID\nx,ann@x.edu\nx,bob@x.edu\ny,cem\n",
+                      "Teams\n\nTeam;Last name;First name\n1;Alder;Ann\n"
+                      "1.0;Birch;Bob\nn/a;Cedar;Cem\nn/a;Nobody;Nora\n"):
+            self.grade(table)
+            self.assertEqual(self.grades(), ["9", "9", "4"], table)
+
+    def test_a_deadline_may_have_its_own_table(self):
+        self.course("roster = r.csv\npartners = ann, bob", "partners = b.csv")
+        self.write("b.csv", "id,team\nbob,A\ncem,a\n")
+        self.do("d --lab rpc")
+        self.assertEqual(self.grades(), ["9", "4", "4"])
+
+    def test_without_a_roster_a_partner_gets_a_row(self):
+        self.course("partners = groups.csv")
+        self.grade(HEADER + ANN + BOB + CEM)
+        self.assertEqual(self.grades(), ["9", "9", "4"])
+
+    def test_the_teams_outlive_the_course_file_and_the_table(self):
+        self.grade(HEADER + ANN + BOB)
+        pathlib.Path("groups.csv").unlink()
+        self.assertIn("groups.csv does not exist",
+                      self.do("--report rpc-results", 2))
+        os.environ["CONCLAVE_COURSE"] = ""
+        self.do("--report rpc-results")
+        self.assertEqual(self.grades(), ["9", "9", "4"])
+
+    def test_grading_and_the_check_of_the_course_name_a_bad_row(self):
+        for table, status, cause in (
+                (HEADER + ANN + BOB + BOB.replace("Team 1", "Team 2"), 2,
+                 r"line 4: .* is in 'Team 2', but also in 'Team 1' .*line 3"),
+                ("name,team\nAnn Alder,1\nBob Brich,1\n", 2,
+                 "line 3: no student .* did you mean Bob Birch"),
+                ("name,id,team\nAnn Alder,bob,1\n", 2, "line 2: .* mixes up"),
+                ("name,team\nann,1\n,1\n", 2, "line 3: .* no name or id"),
+                ("name,lab\nann,1\n", 2, "no column of teams"),
+                ("name,group,team\nann,1,2\n", 2, "both 'team' and 'group'"),
+                ("team,a,b\n1,ann,bob\n", 2, "a row per student"),
+                ("name,team\nann,1\nbob,\n", 1, "no two students have")):
+            self.assertRegex(self.grade(table, status), cause)
+            self.assertRegex("\n".join(
+                doubts.about_course(course_file.find(ROOT))), cause)
