@@ -140,7 +140,7 @@ class _Annotator:
     def _note(self, parts: Pass) -> str:
         phrases: List[str] = []
         for index, visit in enumerate(parts):
-            for value in _worth_showing(visit):
+            for value in self._worth_showing(visit):
                 if value.kind != WAIT:
                     phrases.append(self._phrase(visit, value))
                 elif visit is parts[-1]:
@@ -154,34 +154,36 @@ class _Annotator:
         code = self._visits.code[visit.call.file][visit.line]
         return "ran" if code.rstrip().endswith(";") else ""
 
+    def _worth_showing(self, visit: Visit) -> List[Value]:
+        """Omits a pointer whose target the line shows, and a result that the
+        line stores or returns. The arguments are in the function's heading."""
+        shown = []
+        for value, following in zip(visit.values, [*visit.values[1:], None]):
+            is_followed = value.text == layout.NON_NULL and any(
+                other.name.startswith((f"{value.name}->", f"*{value.name}"))
+                for other in visit.values)
+            is_copied = value.kind == RESULT and following is not None \
+                and following.kind in (WRITE, LOCAL_WRITE, RETURN) \
+                and self._text(visit, following) == self._text(visit, value)
+            if not (is_followed or is_copied
+                    or value.kind in (ARGUMENT, RESUME)):
+                shown.append(value)
+        return shown
+
     def _phrase(self, visit: Visit, value: Value) -> str:
+        text = self._text(visit, value)
+        if value.kind == RETURN:
+            return f"returns {text}"
+        return f"{value.name} {_VERBS.get(value.kind, 'is')} {text}"
+
+    def _text(self, visit: Visit, value: Value) -> str:
         text = value.text
         if text.startswith(_POINTER):
             text = f"a pointer to {text.removeprefix(_POINTER)}"
         if len(text) > _MAX_VALUE_CHARS:
             text = text[:_MAX_VALUE_CHARS].rpartition(" ")[0] + " …"
         outcome = self._outcomes.name(visit, value)
-        if outcome:
-            text = f"{outcome} ({text})"
-        if value.kind == RETURN:
-            return f"returns {text}"
-        return f"{value.name} {_VERBS.get(value.kind, 'is')} {text}"
-
-
-def _worth_showing(visit: Visit) -> List[Value]:
-    """Omits a pointer whose target the line shows, and a result that the line
-    stores or returns. The arguments are in the function's heading."""
-    shown = []
-    for value, following in zip(visit.values, [*visit.values[1:], None]):
-        is_followed = value.text == layout.NON_NULL and any(
-            other.name.startswith((f"{value.name}->", f"*{value.name}"))
-            for other in visit.values)
-        is_copied = value.kind == RESULT and following is not None \
-            and following.kind in (WRITE, LOCAL_WRITE, RETURN) \
-            and following.text == value.text
-        if not (is_followed or is_copied or value.kind in (ARGUMENT, RESUME)):
-            shown.append(value)
-    return shown
+        return f"{outcome} ({text})" if outcome else text
 
 
 def _last_passes(visits: Sequence[Visit]) -> Dict[int, Pass]:

@@ -173,8 +173,14 @@ static void wait_for_never(void *arg)
     await_event(&never);
 }
 
+static void sleep_long(void *arg)
+{
+    await_sleep(5000);
+}
+
 static void who_waits_is_told(void)
 {
+    struct cancel lasting, brief;
     char text[4096];
     char small[40];
     size_t before = co_count();
@@ -182,18 +188,28 @@ static void who_waits_is_told(void)
     event_init(&never, "a thing");
     co_spawn("dreamer", wait_for_never, NULL);
     fake_pass_ms(0);
+    cancel_init(&lasting, NULL);
+    cancel_init(&brief, &lasting);
+    cancel_after(&brief, 40);
+    co_spawn_under(&lasting, "sleeper", sleep_long, NULL);
+    co_spawn_under(&brief, "sleeper", sleep_long, NULL);
     fake_spawn(sleep_for, "1");
     fake_pass_ms(12);
     co_describe(text, sizeof text);
     CHECK(strstr(text, "dreamer") != NULL);
-    CHECK(strstr(text, "waits for a thing since ") != NULL);
+    CHECK(strstr(text, "waits for a thing since 12 ms\n") != NULL);
+    CHECK(strstr(text, "since 12 ms (sleep of 5000 ms)\n") != NULL);
+    CHECK(strstr(text, "since 12 ms (timeout of 40 ms)\n") != NULL);
     co_describe(small, sizeof small);
     CHECK(strlen(small) < sizeof small);
     co_describe(small, 1);
     CHECK_TEXT(small, "");
     CHECK_TEXT(co_name(), "");
     event_set(&never, 0);
+    cancel_fire(&lasting, CANCELLED);
     fake_pass_ms(1);
+    cancel_release(&brief);
+    cancel_release(&lasting);
     fake_spawn(sleep_for, "0");
     fake_pass_ms(1);
     CHECK_INT(co_count(), before);

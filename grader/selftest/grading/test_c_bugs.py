@@ -57,6 +57,22 @@ class Crashes(Planted):
         self.assert_shows(self.grade(), "location " + self.line("here"),
                           "NULL pointer")
 
+    def test_a_call_through_a_bad_pointer(self):
+        self.plant("static void (*volatile wild)(void) = (void (*)(void))8;\n"
+                   "static void job(void *arg)\n{\n    wild(); /* here */\n}",
+                   'co_spawn("job", job, NULL); /* spawn */')
+        self.assert_shows(self.grade(), "location " + self.line("here"),
+                          "invalid function pointer", "timeline ",
+                          "spawned at " + self.line("spawn"))
+        self.assert_shows(
+            self.grade("--only", "one_vote_a_term", "--world", "real"),
+            "location " + self.line("here"), "invalid function pointer")
+
+    def test_a_crash_without_lab_code_on_its_stack_shows_the_spawn(self):
+        self.plant("", 'co_spawn("job", (void (*)(void *))8, 0); /* spawn */')
+        self.assert_shows(self.grade(), "location " + self.line("spawn"),
+                          "cause spawned at " + self.line("spawn"))
+
     def test_an_assertion_in_the_kit_shows_the_calling_line(self):
         self.plant("static void planted(void)\n{\n    static struct quorum q;"
                    '\n    quorum_init(&q, "q", 3, 4); /* here */\n}')
@@ -113,6 +129,7 @@ static void resend(void *arg)
                           "every wait has ended at once", "coroutine 'resend'",
                           "in the loop at " + self.line("loop"),
                           "location " + self.line("here"))
+        self.assertNotIn("token has fired", self.output)
 
     def test_a_lost_write_shows_the_line_that_made_it(self):
         self.plant("""#include "disk.h"

@@ -8,6 +8,7 @@ import unittest
 from unittest import mock
 from xml.etree import ElementTree
 
+from conclave.common import c_source
 from conclave.common.defects import Defect
 from conclave.course.results import TestResult as Result
 from conclave.diagnosis import compiler, explain, memory, valgrind
@@ -131,6 +132,56 @@ class Parsers(unittest.TestCase):
             bug = Bug.parse("".join(text), SOURCES)
             self.assertLessEqual(len(bug.lines(5)), 5)
             compiler.errors("".join(text))
+
+
+class CompileErrors(unittest.TestCase):
+    def notes(self, source, line, **headers):
+        files = {"a.c": source.encode(),
+                 **{f"{name}.h": text.encode()
+                    for name, text in headers.items()}}
+        lines = compiler.errors(
+            f"mine/1-rpc/a.c:{line}:1: error: any wording\n",
+            Sources({"1-rpc": (pathlib.Path("mine/1-rpc"), files)}))
+        return "\n".join(lines[1:])
+
+    def test_any_missing_brace_names_its_function(self):
+        rng = random.Random(1)
+        for path in sorted(ROOT.glob("solution/[12]-*/*.c")):
+            source = path.read_text()
+            code = c_source.code_of(source)
+            name, function = rng.choice(list(
+                c_source.functions_in(source).items()))
+            at = rng.choice([at for at in range(function.body, function.end)
+                             if code[at] == "}"])
+            self.assertIn(f"a.c:{function.first}: note: {name}() is left open",
+                          self.notes(source[:at] + source[at + 1:], 1))
+
+    def test_an_error_in_well_formed_code_has_no_note(self):
+        for name in "1-rpc/warmup.c", "2-election/election.c":
+            source = (ROOT / "solution" / name).read_text()
+            for line in range(1, source.count("\n"), 3):
+                self.assertEqual(self.notes(source, line), "", (name, line))
+
+    def test_the_notes(self):
+        job = "static void job(void *arg)\n{\n}\n"
+        start = "void start(void)\n{\n%s}\n"
+        for source, line, note in (
+                (start % "  if (a)\n  {\n    b();\n", 6, "start() is left "
+                 "open: it lacks a '}', probably for the block that starts "
+                 "at line 4"),
+                (start % "  }\n", 4, "a.c:4: note: this '}' closes nothing; "
+                 "start() has already ended at line 3"),
+                ("struct a {\n" + job, 2, "a.c:1: note: this '{' is never"),
+                (start % job, 3, "job() is defined inside start(); move it "
+                 "above line 1"),
+                (start % "spawn(0, job);\n" + job, 3, "a.c:5: note: job() is "
+                 "defined here, below its use at line 3"),
+                (job + start % "spawn(0, job(a));\n", 6, "write only job")):
+            self.assertIn(note, self.notes(source, line))
+        self.assertEqual(self.notes(
+            "static void job(void *);\n" + start % "job(0);\n" + job, 4), "")
+        self.assertIn("own.h:1: note: job() is left open", self.notes(
+            '#include "own.h"\n' + start % "", 3, own=job[:-2]))
 
 
 class Reports(unittest.TestCase):

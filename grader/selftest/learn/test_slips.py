@@ -53,10 +53,13 @@ class Slips(unittest.TestCase):
             "due_us - now_us"))
 
     def test_an_endless_loop_is_quoted_once(self) -> None:
-        loop = "while (await_yield() == OK) {}"
+        loop = "while (await_yield() != OK) {}"
         text = self.screen("rpc/0d", WARMUP, "uint64_t due_us",
+                           "cancel_fire(co_token(), CANCELLED);\n        "
                            f"{loop}\n    uint64_t due_us")
         self.assertEqual(text.count(loop), 1, text)
+        self.assertIn("its cancel token has fired, so each wait returns "
+                      "CANCELLED at once", text)
 
     def test_zero_for_no_vote(self) -> None:
         self.assertIn("raft.voted_for is 0", self.screen(
