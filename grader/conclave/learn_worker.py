@@ -144,6 +144,8 @@ class JsonReport(Report):
         last = self._last_failure(grade)
         if last and last.test.stack != lab.counted.stack:  # other code
             tally += f" {summary.stack_name(lab, lab.counted.stack)}"
+        notes = explanation.without_explained(grade.notes, last.test) \
+            if last else grade.notes
         return dataclasses.replace(
             explained, plot=measured[0].evidence.plot if measured else "",
             figures="\n".join(f"Result: {test.observed}" for test in measured
@@ -152,7 +154,7 @@ class JsonReport(Report):
                       if test.evidence.recheck and not test.reused],
             passed=_verdicts(lab) if has_verdict else {}, builds=builds,
             tally=tally,
-            warnings=[*grade.notes, *grade.warnings] if builds else [],
+            warnings=[*notes, *grade.warnings] if builds else [],
             table=[*summary.table(grade),
                    *(summary.remarks(grade) if grade.stopped
                      else summary.deductions(grade))],

@@ -4,6 +4,7 @@ import io
 import pathlib
 import random
 import re
+import shutil
 import tempfile
 import unittest
 from dataclasses import replace
@@ -11,6 +12,7 @@ from unittest import mock
 
 from conclave import Method, encode_reply, encode_request
 from conclave.bugs import planted
+from conclave.common.defects import Defect
 from conclave.common.literals import plain
 from conclave.course import discover
 from conclave.course.results import Grade, LabResult, Run, TestResult
@@ -168,6 +170,28 @@ class Entries(unittest.TestCase):
         self.assertEqual(result.history[0], "of entry 2 [frames]:")
 
 
+@unittest.skipUnless((ROOT / "solution").is_dir(), "needs solution/")
+class Backtraces(unittest.TestCase):
+    def test_every_frame_is_in_a_file_that_the_student_has(self):
+        courses = discover.load_all(ROOT / "labs", ["rpc"])
+        course, test, _, _ = discover.find(courses, "rpc/first_coroutine:1")
+        with tempfile.TemporaryDirectory() as name:
+            directory = pathlib.Path(name)
+            lab = directory / "labs" / "1-rpc"
+            shutil.copytree(ROOT / "solution" / "1-rpc", lab)
+            source = lab / "warmup.c"
+            source.write_text(source.read_text().replace(
+                'co_spawn("future"', 'cospawn("future"'))
+            trial = SingleTest(ROOT, [course.lab], course.lab, test,
+                               lab.parent, directory,
+                               Report(io.StringIO())).trial
+            result = run_sim(replace(trial, scripts=None))
+        files = re.findall(r" at ([^:\s]+)", "\n".join(result.logs["1"]))
+        self.assertIn("labs/1-rpc/warmup.c", files)
+        self.assertFalse([file for file in files
+                          if not (ROOT / file).exists()])
+
+
 class Repeats(unittest.TestCase):
     def test_a_screen_shows_each_message_and_log_line_once(self):
         rng = random.Random(1)
@@ -195,6 +219,15 @@ class Repeats(unittest.TestCase):
             self.assertLessEqual(len(test.frames), len(cited) + len(listed))
             self.assertEqual(evidence["node 1"], ["the kit's"])
             self.assertNotIn("node 2", evidence)
+
+    def test_a_note_on_the_call_that_failed_is_not_repeated(self):
+        notes = ["a.c:3 calls usleep(): it blocks", "usleep() is missing: ...",
+                 "a.c:4 calls sleep(): it blocks", "b.c was ignored"]
+        test = failure()
+        test.amend(observed="node 1 gave up: usleep() was called")
+        self.assertEqual(explanation.without_explained(notes, test), notes)
+        test.amend(defect=Defect.FORBIDDEN_CALL)
+        self.assertEqual(explanation.without_explained(notes, test), notes[2:])
 
 
 if __name__ == "__main__":

@@ -144,14 +144,6 @@ static const char *short_path(const char *path)
     return slashes == 3 ? at + 1 : path;
 }
 
-/* A student cannot open the files that the grader adds to a lab. */
-static bool is_generated(const char *path)
-{
-    const char *file = strrchr(path, '/');
-
-    return file != NULL && strncmp(file, "/kits_", 6) == 0;
-}
-
 /* For each address, addr2line prints it, then a function and a line per frame. */
 static void read_answers(FILE *pipe, struct entry **asked, int count)
 {
@@ -172,7 +164,7 @@ static void read_answers(FILE *pipe, struct entry **asked, int count)
         char *remark = strstr(line, " (discriminator");
         if (remark != NULL)
             *remark = '\0';
-        if (line[0] != '?' && !is_generated(line))
+        if (line[0] != '?')
             append(asked[current]->lines, MAX_ENTRY_BYTES, "%s (%s)\n",
                    short_path(line), function);
     }
@@ -211,13 +203,21 @@ static void look_up(const struct code *code, const char *text)
     }
 }
 
-/* Whether a place is in a lab's directory ("2-election/"). */
+/* A student cannot open the files that the grader adds to a lab. */
+static bool is_generated(const char *place)
+{
+    const char *file = strrchr(place, '/');
+
+    return file != NULL && strncmp(file, "/kits_", 6) == 0;
+}
+
+/* Whether a place is in a lab's directory ("2-election/") and not generated. */
 static bool is_lab_code(const char *place)
 {
     const char *file = strrchr(place, '/');
     const char *folder = file;
 
-    if (file == NULL)
+    if (file == NULL || is_generated(place))
         return false;
     while (folder > place && folder[-1] != '/')
         folder--;
@@ -299,7 +299,8 @@ static void expand(const struct code *code, const struct marker *marker,
 
         describe(code, marker->offsets[i], lines);
         while ((place = strsep(&rest, "\n")) != NULL) {
-            if (place[0] == '\0' || strstr(place, "sim/shim.c:") != NULL)
+            if (place[0] == '\0' || strstr(place, "sim/shim.c:") != NULL ||
+                is_generated(place))
                 continue;
             if (!is_single) {
                 append(text, size_bytes, "\n   %s at %s",
