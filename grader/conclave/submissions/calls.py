@@ -87,8 +87,10 @@ class Calls:
             lines += ["#define _GNU_SOURCE", *(
                 f"#include <{header}.h>" for header in _HEADERS)]
         how = "warning" if one in self._lenient | self._plain else "error"
-        lines.append(f"#pragma GCC diagnostic {how} "
-                     '"-Wimplicit-function-declaration"')
+        # clang turns an error into a warning only by way of "ignored".
+        lines += [f"#pragma GCC diagnostic {level} "
+                  '"-Wimplicit-function-declaration"'
+                  for level in ("ignored", how)]
         return "".join(f"{line}\n" for line in lines).encode()
 
     def ends(self, stage: str) -> str:

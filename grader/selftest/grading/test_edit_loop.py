@@ -127,7 +127,7 @@ class EditLoop(unittest.TestCase):
                            "(Write your answer here.)\n")
         text = " ".join(self.run_there("make", "-s", "submission")[1].split())
         self.assertIn("1-rpc/answers.md: question 2 is not answered", text)
-        self.assertNotIn("You edited", text)
+        self.assertNotIn("edited locally", text)
         with tarfile.open(self.home / "build/submission.tar.gz") as tar:
             self.assertEqual(tar.extractfile("1-rpc/answers.md").read(),
                              answers.read_bytes())
@@ -135,8 +135,10 @@ class EditLoop(unittest.TestCase):
             header.write("#define MINE 1\n")
         self.write(vote="MINE")
         text = " ".join(self.run_there("make", "-s", "submission")[1].split())
-        self.assertIn("handout/raft/raft.h, and your code depends on it "
-                      "(2-election/election.c)", text)
+        self.assertIn("handout/raft/raft.h was edited locally; official "
+                      "grading uses the original, so code that needs your "
+                      "edit will not compile there "
+                      "(labs/2-election/election.c)", text)
 
     def test_the_shipped_configuration_elects_a_leader(self):
         self.write()

@@ -27,9 +27,13 @@ from paths import ROOT
 from shared_objects import share_objects
 
 SLOW = 15
-COUNT = int(os.environ.get("LAYOUTS") or (20 if IS_FULL else 1))
+COUNT = int(os.environ.get("LAYOUTS") or (20 if IS_FULL else 0))
 SEED = int(os.environ.get("LAYOUT_SEED") or 1)
 MAX_REMEDIES = 30
+SAMPLE = ([layouts.header_out_of_reach, layouts.included_c_file,
+           layouts.one_name_in_two_files],
+          [layouts.variable_in_a_header, layouts.source_out_of_reach,
+           layouts.code_in_a_header_of_the_kit])
 # Only lab code changes its compiler, so that the kit's objects are shared.
 COMPILER = """#!/bin/sh
 case " $* " in *" -c "*/obj/*)
@@ -127,12 +131,14 @@ class Layouts(unittest.TestCase):
         self.assertEqual(status, 0, output)
 
     def check_generated(self, compiler, half):
-        """For each seed, the two compilers together get every mistake."""
+        """In a full run, the two compilers share all mistakes of each seed."""
         with self.compiler(compiler):
-            for seed in range(SEED, SEED + COUNT):
+            for seed in range(SEED, SEED + max(COUNT, 1)):
                 mistakes = list(layouts.MISTAKES)
                 random.Random(seed).shuffle(mistakes)
-                for chosen in mistakes[half::2], [layouts.work_elsewhere]:
+                cases = [mistakes[half::2], [layouts.work_elsewhere]] \
+                    if COUNT else [SAMPLE[half]]
+                for chosen in cases:
                     names = [mistake.__name__ for mistake in chosen]
                     with self.subTest(seed=seed, mistakes=names):
                         self.repair(self.student(2 * seed + half, *chosen))

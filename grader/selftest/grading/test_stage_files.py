@@ -3,10 +3,11 @@ allows, that the kit's headers are the kit's, and that whatever was renamed,
 replaced or left out is told, once and in the same words everywhere."""
 
 import pathlib
+import random
 import tempfile
 import unittest
 
-from conclave.submissions import stage_files
+from conclave.submissions import _definitions, _header_edits, stage_files
 
 HEADERS = {"rpc.h": b"the kit's"}
 
@@ -102,3 +103,51 @@ class Taken(unittest.TestCase):
                                       "#rpc.c#": "", "._rpc.c": "", "a.o": "",
                                       "rpc.c.new": "", "rpc.h.mine": ""})
         self.assertEqual((files, notes), ({}, []))
+
+
+class Definitions(unittest.TestCase):
+    def test_variables_are_found_with_their_declarations(self):
+        for code, declaration in (
+                ("int x;", "extern int x;"),
+                ("extern int x = 1;", "extern int x;"),
+                ("int a = f(1, 2), *x[2] = {0, 0};", "extern int a, *x[2];"),
+                ("void (*x)(int, int);", "extern void (*x)(int, int);"),
+                ("int f(void) { int x; } struct s x;", "extern struct s x;"),
+                ("struct s { int a; } x = {1};", ""),
+                ("enum { A, B } x;", "")):
+            found = _definitions.in_source(f"#define A\n{code}\n".encode())
+            self.assertEqual(found["x"][:4], (2, False, False, declaration))
+
+    def test_declarations_are_not_definitions(self):
+        for code in ("extern int x;", "int x(void);", "typedef int x;",
+                     "struct x;", "struct x { int a; };", "int f(int x);",
+                     "struct s { int x; };", "/* int x; */", "enum { x };",
+                     "#if 0\nint x;\n#endif"):
+            self.assertNotIn("x", _definitions.in_source(code.encode()), code)
+
+    def test_any_text_is_accepted(self):
+        words = ("int x struct extern static ( ) { } [ ] ; , = * \" /* #if "
+                 "#endif").split() + ["\n"]
+        for seed in range(500):
+            text = " ".join(random.Random(seed).choices(words, k=30)).encode()
+            for found in _definitions.in_source(text).values():
+                self.assertLessEqual(found.line, 1 + text.count(b"\n"))
+            edit = _header_edits.compare(b"struct s {\n};\n", text)
+            self.assertTrue(edit.remedy, text)
+
+
+class HeaderEdits(unittest.TestCase):
+    HEADER = "#define MAX 4\nstruct s {\n    int a;\n};\nint f(void);\n"
+
+    def test_each_kind_of_edit_has_its_remedy(self):
+        for old, new, remedy, name in (
+                ("};", "    bool b;\n};",
+                 r"struct s \(line 4\).*`static bool b;`", "b"),
+                ("int f", "int g(void);\n\nint h(void);\nint f",
+                 "^Move what you added at lines 5-7 ", "h"),
+                ("MAX 4", "MAX 8", "^Adapt .* at line 1\\.$", "MAX")):
+            edit = _header_edits.compare(
+                self.HEADER.encode(), self.HEADER.replace(old, new).encode())
+            self.assertRegex(edit.remedy, remedy)
+            self.assertIn(name, edit.names)
+            self.assertNotIn("int", edit.names)
