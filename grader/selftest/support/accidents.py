@@ -71,7 +71,10 @@ def accident(weight):
 
 
 def verdict(status, output):
-    return status, sorted(re.findall(r"(\S+) was left out, since", output))
+    """The exit status, and the C files that the build had to leave out."""
+    lists = re.findall(r"((?:\S+, )*\S+(?: and \S+)?) \w+ left out, since",
+                       " ".join(output.split()))
+    return status, sorted(set(re.findall(r"\w+\.c\b", " ".join(lists))))
 
 
 class Laptop:
