@@ -21,6 +21,10 @@ _STEP_POINTS = (
     "points: the checks of its steps count, and the steps of the lab's "
     "earlier deadlines do not. The course file's key `kit` keeps the earlier "
     "points.")
+_NEW_WORK = (
+    f"Since kit {step_points.NEW_WORK_SINCE}, a later deadline with `through` "
+    "pays for the tests that no earlier one paid for, and a step pays only "
+    "for new work. The course file's key `kit` keeps the earlier rule.")
 
 
 class _Entry(NamedTuple):
@@ -58,6 +62,9 @@ def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
         lines += safety_lines(courses)
     if step_points.is_in_kit(old) != step_points.is_in_kit(new):
         lines.append(_STEP_POINTS)
+    if step_points.pays_for_new_work(old) != \
+            step_points.pays_for_new_work(new):
+        lines.append(_NEW_WORK)
     return lines
 
 

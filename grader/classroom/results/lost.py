@@ -14,6 +14,7 @@ import shlex
 from typing import List
 
 from adapters.shown import NOT_BUILT, NOT_RUN, PASSED
+from conclave.course import causes
 from conclave.course.scoring import deduction_of
 from . import real_only, store
 from .store import Graded
@@ -46,6 +47,8 @@ def text(one: Graded) -> str:
                  for name in names}
     for _, test in one.tests():
         less = float(test["max_score"]) - float(test["score"])
+        if test.get("unpaid"):
+            less = 0
         if test["status"] == PASSED or \
                 less <= 0 and test["name"] not in violating:
             continue
@@ -60,6 +63,10 @@ def text(one: Graded) -> str:
         lines += ["",
                   f"{less:g} points: {test['name']}, {test['title']}{remark}",
                   f"  {guard(line, str(one.meta.get('sandbox', '')))}"]
+    for lab in one.labs:
+        for cause in causes.unpaid(lab):
+            points += cause.points
+            lines += ["", f"{cause.points:g} points: {cause.title}"]
     for safety in map(deduction_of, one.labs):
         if safety.withheld:
             points += safety.withheld

@@ -1,13 +1,13 @@
-"""Results and packages from before the steps' checks gave points.
+"""Results and packages from before a rule for the points of steps.
 
 The points of a section with `through` depend on the kit that graded it (see
-conclave/course/step_points.py), so a class must not mix both kinds.
+conclave/course/step_points.py), so a class must not mix two rules.
 """
 
 from __future__ import annotations
 
 import re
-from typing import List, Sequence
+from typing import Callable, List, NamedTuple, Optional, Sequence
 
 from conclave.course import step_points
 from conclave.course.course_file import CourseFile
@@ -17,8 +17,26 @@ from ..common.notice import notice
 from . import old_rule
 from .store import Graded
 
-_RULE = (f"since kit {STEP_POINTS_SINCE}, a section with `through` gives "
-         "other points")
+
+class _Rule(NamedTuple):
+    is_in_kit: Callable[[Optional[str]], bool]
+    needs_earlier_deadline: bool
+    change: str  # for an instructor
+    effect: str  # on the grades, for a package without the rule
+    code: str    # of its notices
+
+
+_RULES = (
+    _Rule(step_points.is_in_kit, False,
+          f"since kit {STEP_POINTS_SINCE}, a section with `through` gives "
+          "other points",
+          "the steps' checks count in these grades, but {} submitted from a "
+          "package in which they did not", "step-points"),
+    _Rule(step_points.pays_for_new_work, True,
+          f"since kit {step_points.NEW_WORK_SINCE}, a later deadline with "
+          "`through` gives points only for new work",
+          "these grades pay only for new work, but {} submitted from a "
+          "package without that rule", "new-work"))
 
 
 def kit_of(graded: Graded) -> str:
@@ -28,43 +46,49 @@ def kit_of(graded: Graded) -> str:
     return version.partition("+")[0]
 
 
-def _affected(graded: Sequence[Graded], plan: CourseFile) -> List[Graded]:
-    labs = {name for name, section in plan.labs.items() if section.through}
+def _affected(graded: Sequence[Graded], plan: CourseFile, rule: _Rule
+              ) -> List[Graded]:
+    labs = {name for name, section in plan.labs.items() if section.through and
+            (plan.earlier_deadlines(section)
+             or not rule.needs_earlier_deadline)}
     return [student for student in graded
             if any(lab["name"] in labs for lab in student.labs)]
 
 
-def _with_old_points(graded: Sequence[Graded]) -> List[Graded]:
-    return [student for student in graded
-            if not step_points.is_in_kit(kit_of(student))]
-
-
 def remarks(graded: Sequence[Graded], plan: CourseFile) -> List[str]:
     """Says what a regrade would change, if all results have the old points."""
-    affected = _affected(graded, plan)
-    if plan.kit or not affected or \
-            len(_with_old_points(affected)) < len(affected):
-        return []
-    kit = kit_of(affected[0])
-    return [f"These grades have the points of kit {kit}; {_RULE}. To keep "
-            f"these points in a regrade, set kit = {kit} in the course file"]
+    for rule in () if plan.kit else _RULES:
+        kits = list(map(kit_of, _affected(graded, plan, rule)))
+        if kits and not any(map(rule.is_in_kit, kits)):
+            return [f"These grades have the points of kit {kits[0]}; "
+                    f"{rule.change}. To keep these points in a regrade, set "
+                    f"kit = {kits[0]} in the course file"]
+    return []
 
 
 def warnings(graded: Sequence[Graded], plan: CourseFile) -> List[str]:
-    affected = _affected(graded, plan)
-    old = _with_old_points(affected)
+    """The warning about the oldest rule that has one."""
+    for rule in _RULES:
+        found = _warnings(_affected(graded, plan, rule), rule)
+        if found:
+            return found
+    return []
+
+
+def _warnings(affected: Sequence[Graded], rule: _Rule) -> List[str]:
+    old = [student for student in affected
+           if not rule.is_in_kit(kit_of(student))]
     if old and len(old) < len(affected):
         return [notice(
-            "mixed-step-points", f"these grades cannot be compared: {_RULE}, "
-            "but {} still had the earlier ones. Grade the whole class again, "
-            "with or without kit = {} in the course file",
+            f"mixed-{rule.code}", "these grades cannot be compared: "
+            f"{rule.change}, but {{}} still had the earlier ones. Grade the "
+            "whole class again, with or without kit = {} in the course file",
             old_rule.listed(old), kit_of(old[0]))]
     not_told = [student for student in affected
-                if not step_points.is_in_kit(old_rule.package_kit(student))]
+                if not rule.is_in_kit(old_rule.package_kit(student))]
     if old or not not_told:
         return []
     return [notice(
-        "package-before-step-points", "the steps' checks count in these "
-        "grades, but {} submitted from a package in which they did not. "
-        "Announce the rule, or set kit = {} in the course file and grade "
-        "again", old_rule.listed(not_told), old_rule.package_kit(not_told[0]))]
+        f"package-before-{rule.code}", f"{rule.effect}. Announce the rule, or "
+        "set kit = {} in the course file and grade again",
+        old_rule.listed(not_told), old_rule.package_kit(not_told[0]))]

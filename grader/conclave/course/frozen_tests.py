@@ -52,6 +52,18 @@ def of_kit(root: pathlib.Path, version: Optional[str],
             if course.lab.folder in frozen else course for course in courses]
 
 
+def directory_of(root: pathlib.Path, version: Optional[str], folder: str
+                 ) -> pathlib.Path:
+    """The directory with a lab's tests in the kit `version`."""
+    number = _released(root, version)
+    archive = number and frozen_archives.find(root / "handout" / "older",
+                                              folder, number)
+    if archive:
+        return frozen_archives.unpacked(archive)
+    lab = root / "labs" / folder
+    return lab / "tests" if (lab / "tests").is_dir() else lab
+
+
 def _released(root: pathlib.Path, version: Optional[str]) -> str:
     """The kit's number, or "" for today's kit."""
     number = (version or "").partition("+")[0]

@@ -75,10 +75,16 @@ def _lab(lab: Json, pages: Container[str]) -> str:
     others = lab.get("other_tests", ())
     return (f"<section><h2>{escape(lab['title'])} <span>{lab['score']:g}/"
             f"{lab['max_score']:g}</span></h2>"
-            + _table(lab["tests"], pages, _safety_row(lab))
+            + _table(lab["tests"], pages, _unpaid_rows(lab) + _safety_row(lab))
             + ("<details><summary>The other run, which does not count"
                f"</summary>{_table(others, pages)}</details>"
                if others else "") + "</section>\n")
+
+
+def _unpaid_rows(lab: Json) -> str:
+    return "".join('<tr><td><b class="other">unpaid</b><td><td colspan="4" '
+                   f'class="kept">{escape(cause.title)}\n'
+                   for cause in causes.unpaid(lab))
 
 
 def _safety_row(lab: Json) -> str:

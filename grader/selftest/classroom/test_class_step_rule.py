@@ -59,6 +59,15 @@ class StepRule(Results):
         self.grade("bob", "1.13")
         self.assertIn("but ada submitted from a package", self.said())
 
+    def test_results_and_packages_of_kit_1_13_lack_the_rule_of_new_work(self):
+        self.grade("ada", "1.13")
+        self.assertIn("set kit = 1.13", self.said())
+        self.assertNotIn("kit = 1.13", self.said("kit = 1.13"))
+        self.assertNotIn("class again", self.said())
+        self.assertEqual(self.finals(), {"ada": 4})
+        self.grade("bob", "1.14", package="1.13")
+        self.assertIn("new work, but ada still had", self.said())
+
     def test_the_table_for_questions_follows_the_assigned_ones(self):
         self.grade("ada", "1.14")
         (self.folder / "students/ada/answers").mkdir()
@@ -69,6 +78,23 @@ class StepRule(Results):
         self.assertFalse(table.exists())
         self.said()  # The deadline adds two of seven questions.
         self.assertIn("Questions (6)", table.read_text())
+
+
+class NewWork(Results):
+    def test_an_override_of_the_new_test_makes_its_step_pay(self):
+        step = {"own": False, "pays_for": "rpc/2", "new_work": "rpc/new"}
+        lab = one_lab("rpc", [one_test("rpc/new", 0, 2, "failed", **step),
+                              one_test("rpc/other", 5, 5, **step)])
+        self.put("ada", [scoring.scored(lab, lab["tests"])])
+        self.assertEqual(self.finals(), {"ada": 0})
+        for student, key, final in (
+                ("ada", {"test": "rpc/new", "score": 1}, 1),
+                ("ada", {"test": "rpc/new", "score": 2}, 7),
+                ("*", {"test": "rpc/other", "worth": 9}, 0),
+                ("*", {"test": "rpc/new", "worth": 0}, 5)):
+            self.write("overrides.json",
+                       [{"student": student, "reason": "A test", **key}])
+            self.assertEqual(self.finals(), {"ada": final}, key)
 
 
 class EarlierSafetyTests(Results):

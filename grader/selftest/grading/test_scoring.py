@@ -13,10 +13,11 @@ from adapters import common, shown
 from classroom.grading import retries
 from classroom.grading.cache import Options
 from classroom.marks import overrides
-from classroom.results import store
+from classroom.results import lost, store
 from conclave.common.failure import own_stages
-from conclave.course import results, scoring
+from conclave.course import causes, results, scoring
 from conclave.engine import workers
+from conclave.reports import summary
 
 CASES = 200
 VERDICTS = ("passed", "held", "failed")  # from best to worst
@@ -51,9 +52,12 @@ def random_labs():
         rng = random.Random(seed)
         tests = [(number, rng.randint(1, 4), rng.random() < 0.2)
                  for number in range(rng.randint(1, 6))]
+        proofs = " ".join(f"lab/{number}" for number, _, _ in tests[-2:])
+        waiting = range(rng.randint(0, 2) if seed % 2 else 6, 6)
         yield rng, [
             result(number, worth, rng.choice((*VERDICTS, "passed", "crashed")),
-                   stack, own=is_own and rng.random() < 0.7)
+                   stack, own=is_own and rng.random() < 0.7,
+                   pays_for="lab/2", new_work=proofs * (number in waiting))
             for stack in (OWN, REFERENCE)[:rng.randint(1, 2)]
             for number, worth, is_own in tests]
 
@@ -108,6 +112,42 @@ class Rule(unittest.TestCase):
                 self.assertEqual(workers.run(trial).own, is_new)
         with mock.patch.object(workers, "_run", lambda _: result("a", 1)):
             self.assertFalse(workers.run(trial).own)
+
+
+class NewWork(unittest.TestCase):
+    def step(self, first, second):
+        return [result(name, worth, verdict, pays_for="lab/2",
+                       new_work="lab/a lab/b")
+                for name, worth, verdict in (("a", 1, first), ("b", 2, second),
+                                             ("c", 4, "passed"))]
+
+    def test_a_step_pays_unless_all_of_its_new_tests_fail(self):
+        for verdict, expected in (("failed", 0), ("crashed", 0), ("held", 4),
+                                  ("passed", 4), ("grader_error", 4)):
+            self.assertEqual(points(*self.step(verdict, "failed"))[2],
+                             expected, verdict)
+        self.assertEqual(points(*self.step("failed", "failed")[1:]), [0, 4])
+
+    def test_every_report_says_why_a_step_did_not_pay(self):
+        lab = lab_of(self.step("failed", "failed"))
+        results.award(lab.runs)
+        grade = results.Grade([lab], 1, "")
+        view = shown.look(grade.as_json())
+        reason = ("The passed tests of lab/2 give their 4 points only after "
+                  "your code passes lab/a or lab/b")
+        for report in (" ".join(summary.remarks(grade)), common.opening(view),
+                       lost.text(store.Graded("ada", pathlib.Path(), {},
+                                              grade.as_json()))):
+            self.assertIn(reason, report)
+        passed = common.tests_of(view)[2]
+        self.assertFalse(common.is_good(passed))
+        self.assertIn("passes lab/a or lab/b", common.output(passed))
+
+    def test_every_lost_point_has_one_cause(self):
+        for _, tests in random_labs():
+            grade = grade_of(tests)
+            self.assertEqual(sum(cause.points for cause in causes.of(grade)),
+                             grade["max_score"] - grade["score"])
 
 
 class Properties(unittest.TestCase):

@@ -10,6 +10,8 @@
   variants  runs the checks without points on the correct variants
   unsafe    checks that each unsafe seeded bug loses the share for safety, in
             the solution with only the required steps, or those up to STEPS
+  record    records at which steps the solution still fails each test;
+            every test runs at STEPS, besides a few steps of its own
 
 Verdicts are kept in the build directory, so an interrupted run resumes. After
 a change outside the lab's solution and tests, use --fresh.
@@ -30,6 +32,7 @@ from typing import Iterator, List, Optional, Sequence
 
 import step_mutants
 import unsafe_bugs
+from authoring import model_failures
 from authoring.c_edits import BadEdit
 from conclave.bugs import planted
 from conclave.command import names
@@ -235,6 +238,13 @@ class Commands:
         last = self._steps[-1].label if self._options.steps else ""
         return unsafe_bugs.check(self._cuts, last, self._options)
 
+    def record(self) -> List[str]:
+        courses = discover.load_all(ROOT / "labs", [self._cuts.tasks[0].lab])
+        only = self._options.only.split(",") if self._options.only else ()
+        always = [step.label for step in self._steps if self._options.steps]
+        _say(f"Wrote {model_failures.update(ROOT, courses, only, always)}")
+        return []
+
 
 def _positive(text: str) -> int:
     if not text.isdecimal() or not int(text):
@@ -254,7 +264,8 @@ def main(args: Optional[Sequence[str]] = None) -> int:
     add("directory", metavar="DIR", nargs="?", type=pathlib.Path)
     add("--earlier", action="store_true",
         help="walk: also run the earlier checks after each step")
-    add("--only", metavar="NAME,...", help="only these bugs or variants")
+    add("--only", metavar="NAME,...", help="only these bugs or variants; "
+        "record: only these tests and those without a line")
     add("--sample", metavar="N", type=int, help="guess: N random bugs")
     add("--record", action="store_true",
         help="write 'Step' (guess) or 'Revealed by' (mutate) into the patches")

@@ -1,0 +1,83 @@
+"""No pay without work: which tests show that a deadline's steps were done.
+
+At a later deadline with `through`, a step pays only once the code passes one
+of its public tests that the previous deadline's reference solution fails. A
+step without such a test follows the step before it, or else the next one that
+has such a test. scoring.py applies the result.
+
+The file RECORD, next to a lab's tests, says at which steps the reference
+solution still fails each test. authoring/model_failures.py generates it:
+
+    pipelines 1a-8e 9b
+"""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Dict, List, Mapping, Optional, Sequence, Set
+
+from . import deadline_steps, frozen_tests, tasks
+from .discover import Course
+from .spec import Test
+from .tasks import Task
+
+_LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
+RECORD = "model-failures"
+Record = Mapping[str, Set[str]]  # by test, the labels of the steps
+
+
+def path_of(root: pathlib.Path, folder: str, kit: Optional[str] = None
+            ) -> pathlib.Path:
+    """A lab's RECORD, which is frozen with a released kit's tests."""
+    return frozen_tests.directory_of(root, kit, folder) / RECORD
+
+
+def read(path: pathlib.Path, directory: pathlib.Path) -> Record:
+    """The record of the lab in `directory`. It is empty if there is none."""
+    labels = [task.label for task in deadline_steps.required(directory)]
+    text = path.read_text("utf-8", "replace") if path.is_file() else ""
+    record: Dict[str, Set[str]] = {}
+    for line in text.splitlines():
+        if not line.strip() or line.startswith("#"):
+            continue
+        name, *ranges = line.split()
+        record[name] = set()
+        for span in ranges:
+            ends = [tasks.label_of(directory, end) for end in span.split("-")]
+            if set(ends) <= set(labels):
+                record[name].update(
+                    labels[labels.index(ends[0]):labels.index(ends[-1]) + 1])
+    return record
+
+
+def of_kit(root: pathlib.Path, folder: str, kit: Optional[str]) -> Record:
+    return read(path_of(root, folder, kit), root / "labs" / folder)
+
+
+def with_conditions(tests: Sequence[Test], course: Course, previous: Task,
+                    record: Record) -> List[Test]:
+    """A deadline's tests. Those of the steps after `previous` name the tests
+    of which one must pass. `course` has the tests as they were defined."""
+    directory = _LABS / course.lab.folder
+    paying = {test.name for test in tests if test.points}
+    steps = {test.name: step for test in course.tests
+             if test.name in paying and not deadline_steps.names_no_step(test)
+             and (step := tasks.step_of(directory, test))
+             and step.line > previous.line}
+    proofs: Dict[str, List[str]] = {}
+    for test in tests:
+        if test.name in steps and not test.hidden and \
+                previous.label in record.get(test.name, ()):
+            proofs.setdefault(steps[test.name].id, []).append(test.name)
+    order = [task.id for task in tasks.of_lab(directory)]
+    if not proofs:
+        return list(tests)
+    names = proofs[min(proofs, key=order.index)]
+    conditions = {}
+    for step_id in order:
+        names = proofs.get(step_id, names)
+        conditions[step_id] = " ".join(f"{previous.lab}/{name}"
+                                       for name in names)
+    return [test._with(pays_for=steps[test.name].id,
+                       new_work=conditions[steps[test.name].id])
+            if test.name in steps else test for test in tests]
