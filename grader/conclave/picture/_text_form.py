@@ -120,7 +120,7 @@ def _panels(view: View) -> Iterator[str]:
     for header, *rows in view["panels"]:
         for row in rows:
             if len(row) < len(header):  # the table's note
-                yield row[0]
+                yield " ".join(row)
             else:
                 yield "; ".join(f"{name}: {cell}" if name else cell
                                 for name, cell in zip(header, row) if cell)

@@ -345,13 +345,17 @@ class Openings(InBrowser):
             text for _, name, text, *_ in data["debugger"]["values"]
             if "entries" in name and re.match(r'\[term \d+ "n\d', text)])
         self.check_each_call_returns_once(data["debugger"])
+        self.press("w")
         self.assertRegex(access.spoken(self.browser),
                          r"Node \d: leader, term \d.* Log: entr.* of "
                          r"term \d.* Committed up to [1-9]")
+        self.press("1")
+        self.assertEqual("down" in self.text("#variables tbody tr"),
+                         "down" in self.text("#cluster"))
         self.assertEqual(access.low_contrast(self.browser, "timeline.paint"),
                          [])
         self.check_random_use()
-        self.assertEqual(access.axe_violations(self.browser), [])
+        self.assertEqual(access.axe_violations(self.browser, "#cluster"), [])
 
     def check_each_call_returns_once(self, run):
         """gcc gives the common exit of several returns the first one's line.

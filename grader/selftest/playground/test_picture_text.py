@@ -66,6 +66,7 @@ class TextForm(unittest.TestCase):
                 self.assertEqual(
                     committed + indexes("be committed: " + RANGE, text),
                     list(range(1, last + 1)))
+                self.assertEqual("Not known" in text, len(committed) < last)
                 for cell in row.findall("g"):
                     shown = re.search(r"<(\d+)>", "".join(cell.itertext()))
                     if shown and int(shown[1]) > node["base"]:
@@ -73,6 +74,14 @@ class TextForm(unittest.TestCase):
                         self.assertEqual("committed" in cell.get("class"),
                                          int(shown[1]) in committed, text)
         self.assertGreater(count, 50)
+
+    def test_a_cluster_too_large_for_the_ring_still_has_its_text(self):
+        view = random_view(random.Random(1))
+        view["nodes"] = [{**view["nodes"][0], "id": number}
+                         for number in range(1, picture.MAX_RING_NODES + 2)]
+        tables, items = ElementTree.fromstring(f"<p>{picture.draw(view)}</p>")
+        self.assertEqual(tables.get("class"), "tables")
+        self.assertRegex(items[picture.MAX_RING_NODES].text, r"^\w+ 8: ")
 
     def test_each_direction_of_each_link_is_told(self):
         for view, _, items in self.cases():

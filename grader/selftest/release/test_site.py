@@ -226,6 +226,8 @@ class Site(unittest.TestCase):
         access.tab_to(page, '[aria-label="Contents of Lab 1: RPC"]')
         access.press(page, "Enter")
         self.assertTrue(access.has_focus(page, "[aria-expanded=true]"))
+        self.assertEqual(page.run(
+            "document.querySelectorAll('a[href][role=button]').length"), 0)
         self.assertEqual(access.axe_violations(page), [])
 
     def test_it_follows_the_course_file(self):

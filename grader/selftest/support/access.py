@@ -7,8 +7,8 @@ from paths import ROOT
 
 AXE = ROOT / "build/javascript/node_modules/axe-core/axe.min.js"
 _CODES = {"Enter": 13, "Tab": 9, "Escape": 27, " ": 32}
-_AXE_RUN = """axe.run({runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa"],
-                       resultTypes: ["violations"], iframes: false})
+_AXE_RUN = """axe.run(%r, {resultTypes: ["violations"], iframes: false,
+    runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa"]})
   .then(({violations}) => violations.flatMap(({id, nodes}) => nodes.slice(0, 5)
     .map((node) => `${id} at ${node.target}: ${node.failureSummary}`)))"""
 _COLORS = """
@@ -187,7 +187,7 @@ def zoom_faults(browser, width, height):
                     if 2 * zoomed.get(name, size) < 1.5 * size - .01]
 
 
-def axe_violations(browser):
+def axe_violations(browser, selector="html"):
     """In either theme. Skips the test if axe-core is not installed."""
     if not AXE.exists():
         raise unittest.SkipTest(
@@ -195,4 +195,4 @@ def axe_violations(browser):
     if not browser.run("'axe' in window"):
         browser.run(AXE.read_text(encoding="utf-8") + ";0")
     return [f"{theme}: {violation}" for theme in _themes(browser)
-            for violation in browser.run(_AXE_RUN)]
+            for violation in browser.run(_AXE_RUN % selector)]
