@@ -19,16 +19,17 @@ _LOG_RULES = ("leader-completeness", "log-check")
 
 
 def vote_for_stale_log(run: FailedRun) -> Optional[Event]:
-    """The culprit's last vote, if its own log was more up to date."""
+    """The culprit's last vote, if its own log was more up to date. It has the
+    time of the decision, because the reply first waits for a sync."""
     voter = run.culprit
     if run.rule not in _LOG_RULES or voter is None or voter not in run.reports:
         return None
     votes = [call for call in run.calls_of(Method.REQUEST_VOTE)
-             if call.request.to == voter and call.result.get("granted")]
+             if call.request.to == voter and call.request.delivered_us
+             and call.result.get("granted")]
     if not votes or _has_other_leader_since(run, votes[-1]):
         return None
     vote = votes[-1]
-    assert vote.reply is not None
     term = vote.args["term"]
     # The candidate can have added only entries that it claimed, or new ones.
     own = max(((entries.term, entries.last)
@@ -38,7 +39,7 @@ def vote_for_stale_log(run: FailedRun) -> Optional[Event]:
     if own <= claimed:
         return None
     return Event(
-        vote.reply.time_us, voter,
+        vote.request.delivered_us[0], voter,
         f"node {voter}, whose log ends at {own[1]}:t{own[0]}, votes for node "
         f"{vote.request.frm}, whose log ends at {claimed[1]}:t{claimed[0]}",
         vote.frames)
@@ -46,13 +47,12 @@ def vote_for_stale_log(run: FailedRun) -> Optional[Event]:
 
 def _has_other_leader_since(run: FailedRun, vote: Call) -> bool:
     """Whether the voter may have got its entries after the vote."""
-    assert vote.reply is not None
     for call in run.calls_of(Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT):
         request = call.request
         is_from_candidate = request.frm == vote.request.frm and \
             call.args["term"] == vote.args["term"]
         if request.to == vote.request.to and request.delivered_us and \
-                request.delivered_us[-1] >= vote.reply.time_us and \
+                request.delivered_us[-1] >= vote.request.delivered_us[0] and \
                 call.args["term"] >= vote.args["term"] and \
                 not is_from_candidate:
             return True

@@ -125,7 +125,8 @@ def _stages(order: Order, lab: LabResult, test: TestResult,
             if folder.name == lab.folder
             or _name(folder.name) in order.record_labs
             or f"{folder.name}/" in text
-            or telling.passes_on_reference(lab, test)]
+            or folder.name == test.culprit
+            or not test.culprit and telling.passes_on_reference(lab, test)]
 
 
 def _sources(builder: Builder, recipe: Recipe,
