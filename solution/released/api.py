@@ -7,12 +7,15 @@ later kit has the name and accepts the parameters.
     conclave.test title * points part nodes
     c.log.commit data among limit_s
     c.frames
+    conclave.Lab.hours
 """
 
 from __future__ import annotations
 
+import ast
 import inspect
-from typing import Any, Iterator
+import textwrap
+from typing import Any, Dict, Iterator, Set
 from unittest import mock
 
 import conclave
@@ -46,6 +49,31 @@ def roots(cluster_class: type) -> dict[str, Any]:
     }
 
 
+def classes() -> Dict[str, type]:
+    """The exported classes of which roots() has no instance."""
+    exported = {name: getattr(conclave, name) for name in conclave.__all__}
+    return {f"conclave.{name}": value for name, value in exported.items()
+            if inspect.isclass(value)
+            and value not in (conclave.Cluster, Seat, Follower)}
+
+
+def members(owner: type) -> Set[str]:
+    """A class's public fields and methods, without those of Python's own
+    classes. The fields include those that its constructor assigns."""
+    names: Set[str] = set()
+    for base in owner.__mro__:
+        if base.__module__ in ("builtins", "enum"):
+            continue
+        names.update(vars(base), getattr(base, "__annotations__", ()))
+        constructor = getattr(vars(base).get("__init__"), "__code__", None)
+        if constructor and constructor.co_filename.endswith(".py"):
+            source = textwrap.dedent(inspect.getsource(constructor))
+            names.update(node.attr for node in ast.walk(ast.parse(source))
+                         if isinstance(node, ast.Attribute)
+                         and isinstance(node.ctx, ast.Store))
+    return {name for name in names if not name.startswith("_")}
+
+
 def parameters(value: Any) -> list[str]:
     """Empty for anything that is not a function or a class."""
     if not callable(value) or isinstance(value, mock.Mock):
@@ -61,6 +89,10 @@ def parameters(value: Any) -> list[str]:
 
 
 def lines(cluster_class: type) -> Iterator[str]:
+    for prefix, owner in classes().items():
+        for member in sorted(members(owner)):
+            yield " ".join([f"{prefix}.{member}",
+                            *parameters(getattr(owner, member, None))])
     for prefix, owner in roots(cluster_class).items():
         for attribute in sorted(getattr(owner, "__all__", dir(owner))):
             name = f"{prefix}.{attribute}"

@@ -63,20 +63,31 @@ async def rolling_restart(c):
 
 @test("A key keeps its expiry time", points=1, nodes=3, config=CONFIG)
 async def healed_follower(c):
-    """A follower misses the key's entry, and catches up seconds later. In half
-    of the runs, no majority exists meanwhile. Then the leader is cut off."""
+    """A follower is cut off, and applies the key's entry seconds later. Then
+    the leader of that time is cut off."""
+    outage = c.rng.choice(("missed", "received", "no majority", "new leader"))
     await ask(c, "EXISTS", "lock")
     leader = await leader_of(c, c.ids)
     late, other = c.rng.sample([node for node in c.ids if node != leader], 2)
-    await c.partition([leader, other], [late])
+    if outage == "received":  # It gets the entry, but not the commit index.
+        await c.isolate(other)
+    else:
+        await c.isolate(late)
     before_ms = c.now_ms()
     await c.cmd(leader, "SET", "lock", "me", "PX", TTL_MS)
-    if c.rng.random() < 0.5:
-        await c.sleep(300)  # The other follower applies the entry.
+    if outage == "received":
+        await c.heal()
+        await c.isolate(late)
+    await c.sleep(300)  # The other follower applies the entry.
+    if outage == "no majority":
         await c.partition([leader], [other], [late])
-    await c.sleep(c.rng.randrange(3000, 20_000))
+    await c.sleep(c.rng.choice((2000, 2000, c.rng.randrange(3000, 20_000))))
+    if outage == "new leader":
+        await c.heal()
+        await c.isolate(leader)
+        await leader_of(c, [other])
     await c.heal()
-    await c.sleep(2500)
+    await c.sleep(1500)
     leader = await leader_of(c, c.ids)
     followers = [node for node in c.ids if node != leader]
     await c.partition([leader], followers)
@@ -90,4 +101,4 @@ class RollingRestart(unittest.TestCase):
         holds(self, "kv", rolling_restart, range(100 if IS_FULL else 10))
 
     def test_a_follower_that_has_caught_up_knows_the_time(self):
-        holds(self, "kv", healed_follower, range(200 if IS_FULL else 10))
+        holds(self, "kv", healed_follower, range(200 if IS_FULL else 16))

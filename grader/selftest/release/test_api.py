@@ -19,14 +19,16 @@ def split(parameters):
 
 
 def broken_promises(lines):
-    roots = api.roots(Cluster)
+    classes = api.classes()
+    roots = {**api.roots(Cluster), **classes}
     for name, *promised in map(str.split, lines):
         prefix, _, attribute = name.rpartition(".")
-        if not hasattr(roots[prefix], attribute):
+        if not (hasattr(roots[prefix], attribute) or prefix in classes
+                and attribute in api.members(classes[prefix])):
             yield f"{name} is gone"
             continue
         positional, keywords = split(promised)
-        now = split(api.parameters(getattr(roots[prefix], attribute)))
+        now = split(api.parameters(getattr(roots[prefix], attribute, None)))
         if now[0][:len(positional)] != positional or \
                 not set(keywords) <= {*now[0], *now[1]}:
             yield f"{name} took ({' '.join(promised)})"
@@ -72,6 +74,14 @@ class Api(unittest.TestCase):
                                   "conclave.test title * worth"])),
             ["c.absent is gone", "c.kill took (target)",
              "conclave.test took (title * worth)"])
+
+    def test_the_fields_of_exported_classes_are_recorded(self):
+        names = {line.split()[0] for line in api.lines(Cluster)}
+        fields = ["conclave.Lab.title", "conclave.Lab.last_step",
+                  "conclave.Failure.expected", "conclave.Frame.payload"]
+        self.assertLessEqual(set(fields), names)
+        self.assertEqual(list(broken_promises([*fields, "conclave.Lab.size"])),
+                         ["conclave.Lab.size is gone"])
 
     def test_a_lab_is_declared_as_in_kit_1_0(self):
         lab = Lab(name="election", folder="2-election", title="Lab 2",
