@@ -20,6 +20,7 @@ from ..results.store import Graded
 from ..roster import identity, people
 from . import lateness
 from .lateness import Late
+from .selection import EARLIEST as EARLIEST  # noqa: F401 - moved
 from .selection import moment
 
 
