@@ -7,6 +7,8 @@ import pathlib
 import re
 from typing import Dict, List, Mapping, NamedTuple, Optional, Tuple
 
+from basics import sources
+
 from ..common import c_source
 
 # "labs/2-election/election.c:12 (ask)" from the simulator, or
@@ -41,7 +43,7 @@ class Sources:
             str, Tuple[pathlib.Path, Mapping[str, bytes]]]):
         """stages maps "1-rpc" to the student's directory and its files."""
         self._files: Dict[Tuple[str, str], Tuple[str, bytes]] = {
-            (stage, name): (short_path(folder / name), content)
+            (stage, name): (short_path(_on_disk(folder, name)), content)
             for stage, (folder, files) in stages.items()
             for name, content in files.items()}
 
@@ -112,6 +114,16 @@ def _size_rank(size: str) -> int:
     if size.isdigit():
         return int(size)
     return 1 << 20 if re.search(r"BYTES|SIZE|<<|\*", size) else 1 << 10
+
+
+def _on_disk(folder: pathlib.Path, name: str) -> pathlib.Path:
+    """The build gives a plain name to a file such as "rpc (1).c"."""
+    if not (folder / name).exists() and folder.is_dir():
+        for saved in sorted(filter(sources.is_source, os.listdir(folder)),
+                            key=sources.newest_first):
+            if sources.plain(saved) == name:
+                return folder / saved
+    return folder / name
 
 
 def short_path(path: pathlib.Path) -> str:

@@ -88,11 +88,8 @@ class _Accounting:
     def _cleaned(self, output: str) -> str:
         """The tools' output with the user's paths, and without the errors
         that the account explains better."""
-        for lab, directory in self._built.items() if output else ():
-            taken = self._labs[lab]
-            for name in taken.files:
-                output = output.replace(f"{directory}/{name}:",
-                                        f"{taken.path(name)}:")
+        for lab, directory in self._built.items():
+            output = self._labs[lab].with_paths(output, directory)
         return _bad_includes.without(output, self._explained_includes)
 
     def _explain_names(self, content: bytes) -> Set[str]:
@@ -183,7 +180,9 @@ class _Accounting:
         remedy = ""
         if "conflict marker" in error:
             remedy = _MERGE
-        elif not is_used:
+        elif re.search("redefinition|redeclaration", error):
+            remedy = _bad_includes.guard_remedy(taken, file[1], error)
+        if not (remedy or is_used):
             remedy = "Fix the error, or delete the file if you do not need it."
         return replace(entry, reason=f"it does not compile{error}",
                        remedy=remedy, output=output)

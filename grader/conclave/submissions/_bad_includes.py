@@ -21,6 +21,7 @@ _NOT_FOUND = re.compile(
     r"^[^:\n]*(?::\d+)+: (?:fatal )?error: "
     r"(?:(?P<gcc>.+): No such file or directory|'(?P<clang>.+?)' file not "
     r"found).*\n(?:(?![^\s:][^:\n]*:(?:\d+:| In )|In file ).*\n)*", re.M)
+_GUARD = re.compile(rb"#\s*(ifndef|pragma\s+once)")
 
 
 def _operand(error: re.Match[str]) -> str:
@@ -71,6 +72,20 @@ def of_unreachable(root: pathlib.Path, taken: Taken, name: str, output: str
                 f"{_includes(places, operand)}, but {meant.reason}",
                 _remedy(taken, meant, path, operand, places))
     return found
+
+
+def guard_remedy(taken: Taken, name: str, error: str) -> str:
+    """If a C file's `error` is in a header that it reads twice; else ""."""
+    files = _definitions.included_by(taken.files, name)
+    operands = [operand for file in files
+                for _, operand, _ in includes.directives(taken.files[file])]
+    for header in files:
+        path = taken.path(header)
+        if operands.count(header) > 1 and f"{path}, line" in error and \
+                not _GUARD.search(taken.files[header]):
+            return ("That header is included twice. Write `#pragma once` as "
+                    f"the first line of {path}.")
+    return ""
 
 
 def _places(taken: Taken, operand: str) -> List[str]:

@@ -80,11 +80,14 @@ def unreachable(root: pathlib.Path, directory: pathlib.Path, included: str
                     directory / other,
                     f"the file is named {other}, and names are case-sensitive")
     named = pathlib.Path(os.path.normpath(directory / included))
-    places = [named] if labs.parent in named.parents else []
-    places += [directory / path
-               for path in (*own, *in_subdirectories(directory))
-               if path.rpartition("/")[2] == name]
-    places += [other / name for other in (labs, *sorted(labs.glob("*-*")))]
+    # A report must not reveal which files exist outside the user's own.
+    top = root if labs.parent == root else labs
+    places = [named] if top in named.parents else []
+    if not os.path.isabs(included):
+        places += [directory / path
+                   for path in (*own, *in_subdirectories(directory))
+                   if path.rpartition("/")[2] == name]
+        places += [lab / name for lab in (labs, *sorted(labs.glob("*-*")))]
     for path in filter(os.path.isfile, places):
         if path.is_symlink():
             return Unreachable(path, "a symbolic link is not submitted")

@@ -31,7 +31,7 @@ COUNT = int(os.environ.get("LAYOUTS") or (20 if IS_FULL else 0))
 SEED = int(os.environ.get("LAYOUT_SEED") or 1)
 MAX_REMEDIES = 30
 SAMPLE = ([layouts.header_out_of_reach, layouts.included_c_file,
-           layouts.one_name_in_two_files],
+           layouts.one_name_in_two_files, layouts.header_without_a_guard],
           [layouts.variable_in_a_header, layouts.source_out_of_reach,
            layouts.code_in_a_header_of_the_kit])
 # Only lab code changes its compiler, so that the kit's objects are shared.

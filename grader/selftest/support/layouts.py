@@ -159,6 +159,8 @@ class Student:
                 remedy):
             for place in re.findall(PLACE, places):
                 self.set_line(*place, line)
+        for header in re.findall(r"once` as the first line of (.*)\.", remedy):
+            self.write(header, f"#pragma once\n{self.read(header)}")
         for directory in re.findall(r"a file, move it to (\S+/)\.", remedy):
             shutil.move(str(self.home / path), self.home / directory)
         for command in re.findall(r"`((?:mv|cp|tar) .*?)`", remedy):
@@ -239,6 +241,16 @@ def code_in_a_header_of_the_kit(student):
     if text == prototype:
         student.create(f"{name}.c", _function(name))
     student.require(f"{name}()")
+
+
+@mistake
+def header_without_a_guard(student):
+    name = student.name("point")
+    student.create(f"{name}.h", f"struct {name} {{ int x; }};\n")
+    student.create(f"uses_{name}.h", f'#include "{name}.h"\n')
+    for header in f"{name}.h", f"uses_{name}.h":
+        student.include(header)
+    student.require(f"sizeof(struct {name})")
 
 
 @mistake
