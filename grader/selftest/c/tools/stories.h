@@ -208,6 +208,12 @@ static const struct story election_stories[] = {
     {"steps-down", 1, "a leader ignores a reply with a higher term",
      "win 1 1; at 10; beat 1 2 1; deliver; no 2 1 3; deliver; at 70; look 1 "
      "300; beat 1 3 1"},
+    {NULL, 0, "a reply is garbled by its duplicate, which arrives with it",
+     "win 1 1; at 10; beat 1 2 1; deliver; no 2 1 3; deliver; deliver; at 70; "
+     "look 1 300; beat 1 3 1"},
+    {"steps-down", 1, "a leader ignores a reply whose duplicate arrives later",
+     "win 1 1; at 10; beat 1 2 1; deliver; no 2 1 3; deliver; at 11; deliver; "
+     "at 70; look 1 300; beat 1 3 1"},
     {"steps-down", 1, "a candidate ignores a reply with a higher term",
      "ask 1 2 1; deliver; refuse 2 1 3; deliver; at 70; look 1 300; ask 1 3 1"},
     {"old-term", 2, "a vote is given in an old term",
