@@ -65,6 +65,8 @@ class JsonReport(Report):
         self._send(self._sent)
 
     def recorded(self, test: TestResult, page: Dict[str, Any]) -> None:
+        if not self._sent.builds:  # The run had substitutes for some files.
+            return
         from .stepping import _annotations  # No verdict waits for this.
         if "debugger" in page:
             files = _annotations.of_run(cli.ROOT, page["debugger"])

@@ -18,7 +18,8 @@ from ..common import c_source
 from . import layout
 from ._outcomes import Outcomes
 from ._visits import Call, Host, Value, Visit, Visits, host_of
-from .trail import (ARGUMENT, LOCAL_WRITE, RESULT, RESUME, RETURN, WAIT, WRITE)
+from .trail import (ARGUMENT, LOCAL_READ, LOCAL_WRITE, READ, RESULT, RESUME,
+                    RETURN, WAIT, WRITE)
 
 _MAX_VALUE_CHARS = 160
 _POINTER = f"{layout.NON_NULL} → "
@@ -122,8 +123,9 @@ class _Annotator:
         seen: Set[int] = set()
         for visits in calls:
             call = visits[0].call
+            structs = {value.text for value in visits[0].of_kind(ARGUMENT)}
             for line, parts in _last_passes(visits).items():
-                note = "" if line in seen else self._note(parts)
+                note = "" if line in seen else self._note(parts, structs)
                 seen.add(line)
                 if not note:
                     continue
@@ -137,11 +139,20 @@ class _Annotator:
                 notes[line] = note
         return notes
 
-    def _note(self, parts: Pass) -> str:
+    def _note(self, parts: Pass, structs: Set[str]) -> str:
+        """`structs` collects what the call has shown: a line that reads a
+        pointer does not repeat the same struct."""
         phrases: List[str] = []
         for index, visit in enumerate(parts):
+            structs.update(value.text
+                           for value in visit.of_kind(WRITE, LOCAL_WRITE))
             for value in self._worth_showing(visit):
-                if value.kind != WAIT:
+                if value.kind in (READ, LOCAL_READ) \
+                        and value.text.startswith(_POINTER + "{"):
+                    if value.text not in structs:
+                        phrases.append(self._phrase(visit, value))
+                    structs.add(value.text)
+                elif value.kind != WAIT:
                     phrases.append(self._phrase(visit, value))
                 elif visit is parts[-1]:
                     phrases.append("waits")
@@ -165,7 +176,7 @@ class _Annotator:
             is_copied = value.kind == RESULT and following is not None \
                 and following.kind in (WRITE, LOCAL_WRITE, RETURN) \
                 and self._text(visit, following) == self._text(visit, value)
-            if not (is_followed or is_copied
+            if not (is_followed or is_copied or _is_half_moved(visit, value)
                     or value.kind in (ARGUMENT, RESUME)):
                 shown.append(value)
         return shown
@@ -184,6 +195,15 @@ class _Annotator:
             text = text[:_MAX_VALUE_CHARS].rpartition(" ")[0] + " …"
         outcome = self._outcomes.name(visit, value)
         return f"{outcome} ({text})" if outcome else text
+
+
+def _is_half_moved(visit: Visit, value: Value) -> bool:
+    """Whether a line advances the pointer of a span, but leaves its length to
+    another line. The span's text then includes bytes after its end."""
+    return value.kind in (WRITE, LOCAL_WRITE) and value.text.startswith('"') \
+        and value.name.endswith((".data", "->data", ".at", "->at")) \
+        and value.name in (read.name for read
+                           in visit.of_kind(READ, LOCAL_READ))
 
 
 def _last_passes(visits: Sequence[Visit]) -> Dict[int, Pass]:

@@ -33,6 +33,11 @@ class Compiler(Planted):
         self.assertIn("raft.curent_term = 1;", self.junit)
         self.assertEqual((self.status, self.results["score"]), (1, 0))
 
+    def test_a_missing_brace_names_the_open_function(self):
+        self.plant("static void planted(void) /* here */\n{")
+        self.assert_shows(self.grade(), self.line("here")
+                          + r": note: planted\(\) is left open")
+
     def test_a_warning_is_repeated_until_it_is_fixed(self):
         code = ("static int planted(void)\n{\n    if (node_id() >= 0)\n"
                 "        return 1;\n%s} /* here */")

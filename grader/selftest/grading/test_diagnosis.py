@@ -92,11 +92,11 @@ class Parsers(unittest.TestCase):
     def test_compiler_messages_are_told_apart(self):
         lines = GCC.splitlines()
         self.assertEqual(compiler.messages(GCC + GCC, "warning"), [lines[1:4]])
-        self.assertEqual(compiler.errors(GCC), lines[5:])
+        self.assertEqual(compiler.errors(GCC, SOURCES), lines[5:])
 
     def test_many_errors_are_counted(self):
         text = "".join(GCC.replace(":7:", f":{n}:") for n in range(20))
-        shown = compiler.errors(text)
+        shown = compiler.errors(text, SOURCES)
         self.assertLessEqual(len(shown), compiler.MAX_ERROR_ROWS)
         count = sum("error:" in line for line in shown)
         self.assertEqual(shown[-1], f"... and {20 - count} more errors")
@@ -131,7 +131,7 @@ class Parsers(unittest.TestCase):
                     ["0", ":", " /", "\n", "999", "(", "at ", "\0"])
             bug = Bug.parse("".join(text), SOURCES)
             self.assertLessEqual(len(bug.lines(5)), 5)
-            compiler.errors("".join(text))
+            compiler.errors("".join(text), SOURCES)
 
 
 class CompileErrors(unittest.TestCase):

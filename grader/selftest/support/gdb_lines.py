@@ -36,7 +36,7 @@ def evaluate(names, addresses, when):
 class Watcher:
     def __init__(self):
         self.counts = collections.Counter()
-        self.active = {}  # by stack pointer: a call, its previous line, addresses
+        self.active = {}  # by stack pointer: call, previous line, addresses
         self.seen = []
         self.points = []  # on the lines of calls that are about to run
 
