@@ -11,6 +11,7 @@ import random
 import re
 import shutil
 import subprocess
+import tarfile
 import tempfile
 import unittest
 from unittest import mock
@@ -151,9 +152,14 @@ class Layouts(unittest.TestCase):
 
     def test_every_command_gives_the_same_explanation(self):
         with self.compiler("gcc"):
-            self.student(1, layouts.field_in_a_header_of_the_kit)
+            student = self.student(1, layouts.field_in_a_header_of_the_kit)
             _, screen = self.command("make", "-s", "learn", "TASK=rpc/0a")
             status, report = self.grade()
+            student.write(f"{layouts.LAB}/names.inc", "")
+            student.create("util.c", '#include "names.inc"\n#include "Co.h"\n')
+            tests = f"{layouts.LAB}/tests/warmup"
+            shutil.copy(f"{tests}.py", f"{tests} 2.py")
+            self.addCleanup(os.unlink, f"{tests} 2.py")
             _, packed = self.command("make", "-s", "submission")
         self.assertEqual(status, 1, report)
         self.assertNotRegex(screen + report, "FAILED rpc|No longer passing")
@@ -162,8 +168,12 @@ class Layouts(unittest.TestCase):
                                 r"replaced.*`static int result\d+;`.*member")
         self.assertIn(" ".join(shown.split()), " ".join(report.split()))
         self.assertEqual(report.count("warmup.h was replaced"), 1)
-        self.assertIn("labs/1-rpc/warmup.h was replaced",
-                      " ".join(packed.split()))
+        for text in ("warmup.h was replaced", "util.c:1 includes names.inc",
+                     "util.c:2 includes Co.h", "tests/warmup 2.py was left"):
+            self.assertIn(f"labs/1-rpc/{text}", " ".join(packed.split()))
+        self.assertNotRegex(packed, "cv-run-|No such file")
+        with tarfile.open("build/submission.tar.gz") as archive:
+            self.assertIn("1-rpc/util.c", archive.getnames())
 
     def test_only_a_file_that_the_code_needs_is_an_error(self):
         copies = "warmup-old.c", "src/warmup.c", "warmup (1).c"

@@ -92,7 +92,8 @@ class BadSubmissions(unittest.TestCase):
         path = self.folder / "result.json"
         done = subprocess.run(
             [str(ROOT / "grader" / "grade"), "election", "--submission",
-             str(self.folder), "--json", str(path), "--only", "election/A"],
+             str(self.folder), "--json", str(path), "--only", "election/A",
+             "--world", "sim"],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=LIMIT_S,
             cwd=str(ROOT), check=False)
         said = done.stdout.decode()
