@@ -3,7 +3,8 @@
 At a later deadline with `through`, a step pays only once the code passes one
 of its public tests that the previous deadline's reference solution fails. A
 step without such a test follows the step before it, or else the next one that
-has such a test. scoring.py applies the result.
+has such a test. So does a step whose only such tests are randomized, because
+any small bug fails those. scoring.py applies the result.
 
 The file RECORD, next to a lab's tests, says at which steps the reference
 solution still fails each test. authoring/model_failures.py generates it:
@@ -64,20 +65,19 @@ def with_conditions(tests: Sequence[Test], course: Course, previous: Task,
              if test.name in paying and not deadline_steps.names_no_step(test)
              and (step := tasks.step_of(directory, test))
              and step.line > previous.line}
-    proofs: Dict[str, List[str]] = {}
-    for test in tests:
-        if test.name in steps and not test.hidden and \
-                previous.label in record.get(test.name, ()):
-            proofs.setdefault(steps[test.name].id, []).append(test.name)
-    order = [task.id for task in tasks.of_lab(directory)]
+    proofs = [test for test in tests if test.name in steps and not test.hidden
+              and previous.label in record.get(test.name, ())]
     if not proofs:
         return list(tests)
-    names = proofs[min(proofs, key=order.index)]
-    conditions = {}
-    for step_id in order:
-        names = proofs.get(step_id, names)
-        conditions[step_id] = " ".join(f"{previous.lab}/{name}"
-                                       for name in names)
+    scripted = [test for test in proofs if not test._is_generated] or proofs
+    leaders = sorted({steps[test.name].line for test in scripted})
+
+    def condition(step: Task) -> str:
+        leader = max((line for line in leaders if line <= step.line),
+                     default=leaders[0])
+        return " ".join(f"{step.lab}/{test.name}" for test in proofs
+                        if steps[test.name].line in (step.line, leader))
+
     return [test._with(pays_for=steps[test.name].id,
-                       new_work=conditions[steps[test.name].id])
+                       new_work=condition(steps[test.name]))
             if test.name in steps else test for test in tests]
