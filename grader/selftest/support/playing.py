@@ -86,7 +86,7 @@ def graded(text):
 @contextlib.contextmanager
 def served(kit, *variables):
     """Runs `make play`, and yields the page's address."""
-    env = {**os.environ, "CONCLAVE_STEPS": "1", "MAKEFLAGS": ""}
+    env = {**os.environ, "CONCLAVE_STEPS": "1", "MAKEFLAGS": "", "ARGS": ""}
     env.pop("CONCLAVE_DEMO_BIND", None)
     with subprocess.Popen(["make", "-s", "play", "PORT=0", *variables],
                           cwd=kit, env=env, stdout=subprocess.PIPE, text=True,
