@@ -6,7 +6,8 @@ from typing import Dict, Optional, Sequence
 
 from . import raft_rules
 from .discover import Course
-from .spec import ANY_HARM_SINCE, EXPLORATION, SAFETY_SINCE, Lab, Test, _is_since
+from .spec import (ANY_HARM_SINCE, EXPLORATION, SAFETY_SINCE, Lab, Test,
+                   _is_since)
 
 # Rules that only a test can report, and the first kit with such a test.
 _FIRST_KIT = {"restarts": "1.13", "damage-noticed": "1.14"}

@@ -28,8 +28,8 @@ CYCLE = 47  # seeds, after which the sizes repeat
 MAX_COMMAND_BYTES = 1048576 - 32 - 52
 MAX_VALUE_BYTES = 512 << 10
 DAMAGE = r"torn=0\.|torn_at=|stay=0\.|fail=0\.|fail_at=[1-9]|room=|names="
-# Each bug, with a plan that must fail 5% of its seeds in the given way. CI runs
-# the first three.
+# Each bug, with a plan that must fail 5% of its seeds in the given way. CI
+# runs the first three.
 BUGS = [
     ("checksum-of-first-page", "disk-damage", "rule=damage-noticed"),
     ("expiry-by-later-clock", "store-commands",
@@ -167,7 +167,7 @@ async def restarts_damaged(c):
 @test("A claim", points=1, ids=[1, 2], peers=[2], worlds=(SIM,),
       config={"segment_bytes": 4096})
 async def restarts_truncated(c):
-    """The node restarts after it has replaced entries in an earlier segment."""
+    """The node restarts after replacing an earlier segment's entries."""
     seat, = await sit(c, 2)
     for index in range(3):
         await seat.give(10, index, 10 if index else 0, [(10, b"x" * 3000)])
@@ -178,7 +178,7 @@ async def restarts_truncated(c):
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Harm(unittest.TestCase):
     def violated(self, function, kit=""):
-        """The safety rule that a test reports of a node that refuses to start."""
+        """The safety rule that a test reports for a refused start."""
         spec = dataclasses.replace(function.conclave_test, kit=kit)
         run = explore.run if spec.plan else trial.run_sim
         result = run(trial.Trial(
