@@ -2,8 +2,8 @@
 
 The tests of its steps keep their points, and each check gets one unless it is
 advice. Tests that an earlier deadline paid for give no points again, but
-safety tests and randomized tests still decide the share for safety. syllabus.py
-applies this rule.
+safety tests and randomized tests still decide the share for safety.
+syllabus.py applies this rule.
 """
 
 from __future__ import annotations
