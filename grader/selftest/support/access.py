@@ -67,14 +67,16 @@ _CANVAS_PAIRS = "((paint) => {" + _COLORS + """
   const fillText = prototype.fillText;
   prototype.fillText = function (text, x, y) {
     const {a: scale} = this.getTransform(), counts = new Map();
-    const width = Math.ceil(this.measureText(text).width);
-    const left = this.textAlign === "center" ? x - width / 2 : x;
-    const data = width ? this.getImageData(
+    const {backgroundColor} = getComputedStyle(this.canvas.parentElement);
+    const whole = this.measureText(text).width;
+    const left = this.textAlign === "center" ? x - whole / 2 : x;
+    const width = Math.min(whole, this.canvas.width / scale - left);
+    const data = width >= 1 ? this.getImageData(
       left * scale, (y - 3) * scale, width * scale, 6 * scale).data : [];
     for (let at = 0; at < data.length; at += 4) {
-      const color = `rgb(${data.slice(at, at + 3)})`;
-      if (data[at + 3] === 255)
-        counts.set(color, (counts.get(color) ?? 0) + 1);
+      const color = data[at + 3] === 255 ? `rgb(${data.slice(at, at + 3)})`
+        : backgroundColor;
+      counts.set(color, (counts.get(color) ?? 0) + 1);
     }
     const [behind] = [...counts].sort((a, b) => b[1] - a[1])[0] ?? [];
     if (behind) pairs.push([`${text} in ${this.fillStyle} on ${behind}`,
@@ -97,7 +99,8 @@ _CHART_PAIRS = "(() => {" + _COLORS + """
 _TEXT_SIZES = """[...document.body.querySelectorAll("*")].map((element) => {
   const hasText = [...element.childNodes].some((node) =>
     node.nodeType === Node.TEXT_NODE && node.data.trim());
-  return [`${element.tagName} ${element.textContent.slice(0, 30)}`,
+  return [`${element.tagName}.${element.classList} `
+    + element.textContent.slice(0, 30),
     hasText && element.checkVisibility() && (element.getScreenCTM?.().a ?? 1)
       * parseFloat(getComputedStyle(element).fontSize)];
 }).filter(([, size]) => size)"""
