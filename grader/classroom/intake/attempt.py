@@ -31,7 +31,7 @@ class Attempt(NamedTuple):
     home: str = ""         # the directory in students/ that it came with
     digests: Tuple[str, ...] = ()   # Attempts that share one are identical.
     last_of: Tuple[str, ...] = ()   # the authors whose last upload it is
-    is_listed: bool = False         # The last download mentions it.
+    listed_for: Tuple[str, ...] = ()  # those whom the last download gives it
     is_punctual: bool = False       # Canvas says so, but gives no time.
     has_work: bool = True           # False if refused, or only starter code
 
@@ -39,6 +39,11 @@ class Attempt(NamedTuple):
     def has_files(self) -> bool:
         return bool(self.id) if self.kind in (TAG, COMMIT) \
             else self.kind != MISSING
+
+    @property
+    def is_listed(self) -> bool:
+        """Whether the last download mentions it."""
+        return bool(self.listed_for)
 
     def as_json(self) -> List[Any]:
         """Without the optional fields at the end that have their default."""
@@ -52,7 +57,8 @@ def from_json(values: Sequence[Any]) -> Attempt:
     attempt = Attempt(*values)
     return attempt._replace(authors=tuple(attempt.authors),
                             digests=tuple(attempt.digests),
-                            last_of=tuple(attempt.last_of))
+                            last_of=tuple(attempt.last_of),
+                            listed_for=tuple(attempt.listed_for))
 
 
 def graded_in(meta: Mapping[str, Any]) -> Optional[Attempt]:

@@ -64,7 +64,8 @@ def _store(submission: Submission, keys: List[str], value: str,
            starts_item: bool, path: pathlib.Path) -> None:
     """Stores one value. `keys` lead from the submission to it."""
     if keys == ["created_at"]:
-        submission.when = _iso(value, path) if value else ""
+        is_known = value and not value.startswith("*")  # an alias
+        submission.when = _iso(value, path) if is_known else ""
     elif keys == ["id"] and not submission.name:
         submission.name = f"submission_{value}"
     elif keys == ["history"]:

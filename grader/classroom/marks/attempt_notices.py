@@ -41,8 +41,8 @@ def missing_files(attempt: Attempt) -> str:
 def about_history(rows: Sequence[Graded], choice: Choice, is_complete: bool
                   ) -> Iterator[str]:
     """`is_complete`: the last download lists all of their attempts."""
-    attempt = choice.winner.attempt
-    if choice.too_late and not (is_complete and attempt.is_listed):
+    attempt, is_listed = choice.winner.attempt, choice.winner.is_listed
+    if choice.too_late and not (is_complete and is_listed):
         last = times.from_iso(choice.too_late[0].when or "")
         yield notice(
             "earlier-work", "{}: {}, but earlier work may exist that the "
@@ -51,7 +51,7 @@ def about_history(rows: Sequence[Graded], choice: Choice, is_complete: bool
             "upload, give its time, and grade again", _labels(rows),
             choice.reason
             or f"the upload of {last} is too late to earn points")
-    elif not attempt.is_listed and not choice.first:
+    elif not is_listed and not choice.first:
         yield notice(
             "not-in-download", "{}: the last download has no such submission, "
             "so that of an earlier download still counts; check that the "

@@ -175,14 +175,15 @@ class Attempts:
         rows: List[Graded] = []
         warnings: List[str] = []
         for team in self._teams:
-            sharers: Dict[Tuple[Attempt, str], List[Graded]] = {}
+            sharers: Dict[Tuple[Attempt, bool, str], List[Graded]] = {}
             for member in team.members:
                 choice = self._selection.choices.get(member.student)
                 if choice is None:
                     rows.append(dataclasses.replace(member, meta={
                         **member.meta, "team": team.members[0].student}))
                     continue
-                key = choice.winner.attempt, choice.reason
+                winner = choice.winner
+                key = winner.attempt, winner.is_listed, choice.reason
                 sharers.setdefault(key, []).append(member)
             for members in sharers.values():
                 choice = self._selection.choices[members[0].student]

@@ -93,7 +93,7 @@ def _of_upload(results: pathlib.Path, upload: Graded, authors: Tuple[str, ...],
         DOWNLOAD, _paths(upload), repeats.last_time(upload, late), is_late,
         authors, meta.get("submission", "") if _has_names(upload) else "",
         meta.get("version", 0), meta.get("serial", 0), submitter(upload),
-        last_of=authors, is_listed=True, is_punctual=not is_late
+        last_of=authors, listed_for=authors, is_punctual=not is_late
         and identity.platform_of(upload) == people.CANVAS)
     for record in records:  # A group may have lost members since.
         if last.name and record.submission == last.name:
@@ -121,7 +121,8 @@ def _in_download(upload: Graded, last: Attempt) -> Iterator[Attempt]:
     contents = upload.meta.get("earlier_contents", {})
     for attempt in offered:
         digest = contents.get(attempt.when or attempt.id)
-        yield attempt._replace(home=last.home, is_listed=True,
+        yield attempt._replace(home=last.home,
+                               listed_for=attempt.authors or last.last_of,
                                digests=(digest,) if digest else ())
 
 
@@ -183,7 +184,7 @@ def _left_behind(upload: Graded, attempts: Sequence[Attempt],
         elif attempt.kind != SAVED:
             attempt = attempt._replace(kind=MISSING, id="")
         found.append(attempt._replace(
-            last_of=absent if attempt.last_of else (), is_listed=False))
+            last_of=absent if attempt.last_of else (), listed_for=()))
     return found
 
 
@@ -219,7 +220,7 @@ def _merged(attempts: Sequence[Attempt],
                 when=main.when or other.when,
                 authors=_union(main.authors, other.authors),
                 last_of=_union(main.last_of, other.last_of),
-                is_listed=main.is_listed or other.is_listed)
+                listed_for=_union(main.listed_for, other.listed_for))
         for listed in group:
             listers = authors[listed.home]
             if not listed.authors and set(listers).isdisjoint(main.authors):

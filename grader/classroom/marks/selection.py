@@ -79,6 +79,11 @@ class Finalist(NamedTuple):
     def is_last(self) -> bool:
         return self.uploader in self.attempt.last_of
 
+    @property
+    def is_listed(self) -> bool:
+        """False if only an earlier download gave the uploader this attempt."""
+        return self.uploader in self.attempt.listed_for
+
 
 class Choice(NamedTuple):
     """The students who get the same Choice share the result."""
@@ -306,12 +311,12 @@ class _Contest:
             return (f"commit {attempt.id[:10]} was graded, because later "
                     "commits came after the "
                     f"{self._policy.commit_limits[attempt.home].name}")
-        if winner.is_last:
+        last_uploads = self._last_uploads(winner.uploader)
+        if winner.is_last or not last_uploads:
             return ""
         which = f"the submission of {times.from_iso(attempt.when)}" \
             if attempt.when else "an earlier submission"
-        is_lost = not any(last.has_files for last
-                          in self._last_uploads(winner.uploader))
+        is_lost = not any(last.has_files for last in last_uploads)
         return f"{which} was graded, because " + (
             "the files of the last are missing" if is_lost
             else "the last was too late to earn points")

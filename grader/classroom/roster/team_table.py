@@ -9,6 +9,7 @@ A student whose cell for the team is empty works alone.
 from __future__ import annotations
 
 import pathlib
+import re
 from typing import Dict, List, NamedTuple, Sequence, Tuple
 
 from ..common import cells
@@ -22,7 +23,10 @@ from .identity import Directory, real_name
 _HEADINGS = ("groupname teamname team group gruppe groupe equipe grupo equipo "
              "gruppo groep teams groups teamnumber groupnumber teamno groupno "
              "teamid groupid canvasgroupid").split()
-_NO_TEAM = ("", "na", "none", "unassigned", "nogroup", "noteam")
+# What staff type for no team. In an export, students may have chosen the name.
+_NO_TEAM = re.compile(r"[-–—?]*|#?n/?a|nan|none|unassigned|no (group|team)",
+                      re.IGNORECASE)
+_ERROR = re.compile(r"#[A-Z/0]+[!?]")  # of a spreadsheet's formula
 
 
 class Member(NamedTuple):
@@ -53,9 +57,13 @@ def read(path: pathlib.Path, encoding: str = ""
             raise Trouble(f"{path}, line {sheet.line(at)}: this row has a "
                           "team but no name or id")
     teams: Dict[str, List[Member]] = {}
+    is_export = "canvas_group_id" in roster.headings()
     for person in roster.people:
         team = " ".join(cells.identifier(person.row.value(column)).split())
-        if columns.letters(team) not in _NO_TEAM:
+        if _ERROR.fullmatch(team):
+            raise Trouble(f"{path}, line {person.line}: the team is '{team}', "
+                          "a spreadsheet's error; correct the formula")
+        if team and (is_export or not _NO_TEAM.fullmatch(team)):
             teams.setdefault(team.casefold(), []).append(Member(
                 " ".join(person.name.split()), person.ids,
                 f"{path.name}, line {person.line}", team))

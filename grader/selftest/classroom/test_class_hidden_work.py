@@ -77,11 +77,20 @@ class Gradescope(Class):
         self.assertNotIn("different options", self.do(
             "e --lab rpc --seeds 2", 1))
 
-    def test_a_student_who_left_the_download_keeps_the_grade(self):
-        self.export("d", (4, 1, "ann"), (6, 1, "bob"))
-        self.assertIn("ann: the last download has no such submission",
-                      self.export("e", (6, 1, "bob"), status=1))
-        self.assertEqual(self.finals(), ["4", "6"])
+    def test_a_student_who_left_a_group_keeps_its_grade_and_is_named(self):
+        self.write("r.csv", "id\nann\nbob\n")
+        self.write("course.ini",
+                   COURSE.replace("[late]", "roster = r.csv\n[late]"))
+        for names in "ann bob", "bob ann":
+            shutil.rmtree("rpc-results", ignore_errors=True)
+            shutil.rmtree("e", ignore_errors=True)
+            self.export("d", (4, 1, names), status=0)
+            self.assertIn("warning: ann: the last download has no such",
+                          self.export("e", (4, 1, "bob")))
+            self.assertEqual(self.finals(), ["4", "4"])
+            self.assertRegex(self.export("e", (4, 1, "bob"), (9, 9, "ann")),
+                             "warning: ann: .* earlier work may exist")
+            self.assertEqual(self.finals(), ["4", "4"])
 
     def test_saved_files_that_were_deleted_are_missing(self):
         self.export("d", (4, 1, "bob"))

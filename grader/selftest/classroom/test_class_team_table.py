@@ -39,6 +39,8 @@ class TeamTable(IntakeClass):
 
     def test_the_usual_tables_are_read(self):
         for table in (HEADER + ANN + BOB + CEM, HEADER + ANN + BOB + ANN,
+                      HEADER + (ANN + BOB).replace("Team 1", "None"),
+                      "id,team\nann,+++\nbob,+++\ncem,-\n",
                       "groupName,UID\nx,ann@x.edu\nx,bob@x.edu\ny,cem\n",
                       "Teams\n\nTeam;Last name;First name\n1;Alder;Ann\n"
                       "1.0;Birch;Bob\nn/a;Cedar;Cem\nn/a;Nobody;Nora\n"):
@@ -73,6 +75,7 @@ class TeamTable(IntakeClass):
                  "line 3: no student .* did you mean Bob Birch"),
                 ("name,id,team\nAnn Alder,bob,1\n", 2, "line 2: .* mixes up"),
                 ("name,team\nann,1\n,1\n", 2, "line 3: .* no name or id"),
+                ("name,team\nann,#REF!\n", 2, "line 2: the team is '#REF!'"),
                 ("name,lab\nann,1\n", 2, "no column of teams"),
                 ("name,group,team\nann,1,2\n", 2, "both 'team' and 'group'"),
                 ("team,a,b\n1,ann,bob\n", 2, "a row per student"),
