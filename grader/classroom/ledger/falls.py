@@ -33,6 +33,9 @@ def is_unrequested(history: Sequence[Row], after: Row, requests: Requests
         return not requests.withdrawn
     causes = [name for name in rows.causes(graded[-1], after)
               if name != "deadline" or not _is_extended(graded[-1], after)]
+    if graded[-1].get("teams") and after.get("teams") and "work" in causes:
+        # The platform forms the teams, so new work may have a new submitter.
+        causes = [name for name in causes if name != "partner"]
     return not causes or not all(
         _is_requested(name, causes, graded, after, requests)
         for name in causes if name in _KINDS)

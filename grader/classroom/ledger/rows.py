@@ -89,6 +89,7 @@ def of_class(grades: Class) -> List[Row]:
         penalty = mark.penalty
         found.append(_row(
             one, mark.as_json(), partner=one.meta.get("with"),
+            teams="platform" if one.meta.get("is_platforms_team") else "",
             tests=one.labs and f"{one.score:g} of {one.max_score:g}",
             points=_entries(
                 (name, f"{column.score:g} of {column.max_score:g}")

@@ -57,18 +57,15 @@ def about_history(rows: Sequence[Graded], choice: Choice, is_complete: bool
             "so that of an earlier download still counts; check that the "
             'download is complete, or set the "total" in an override',
             _labels(rows))
-    if needs_time(choice):
+    if choice.untimed:
         yield notice(
-            "untimed-attempt", "{}: {}. Its time is unknown, so it counts as "
-            "on time; give --roster PrairieLearn's all_submissions.csv, or a "
-            "table with the columns id, version and submitted (its version "
-            "is {})", _labels(rows), choice.reason, attempt.version)
-
-
-def needs_time(choice: Choice) -> bool:
-    """Whether an earlier attempt counts whose time a table can give."""
-    return bool(choice.winner.attempt.version) and not (
-        choice.when or choice.winner.is_last)
+            "untimed-attempt", "{}: {}; give --roster PrairieLearn's "
+            "all_submissions.csv, or a table with the columns id, version and "
+            "submitted (its version is {})", _labels(rows),
+            f"{choice.reason}. Its time is unknown, so it counts as on time"
+            if choice.untimed == attempt else "an earlier submission has the "
+            "same files, but its time is unknown, so the late penalty applies",
+            choice.untimed.version)
 
 
 def about_first_time(rows: Sequence[Graded], choice: Choice, upload: Graded

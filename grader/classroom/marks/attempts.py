@@ -105,27 +105,24 @@ class Attempts:
     def to_grade(self, gradable: Container[str]
                  ) -> Dict[str, Optional[Attempt]]:
         """The attempt to grade into each directory that is needed; None for
-        the newest upload as it is. A finalist goes into the directory that it
-        came with, or else into that of a student who needs it."""
-        places: Dict[Attempt, List[str]] = {}
-        for uploader, attempt in self._selection.finalists:
-            places.setdefault(attempt, []).append(self._directory_of(uploader))
+        the newest upload as it is. A finalist goes into the directory of the
+        first student who needs it."""
         found: Dict[str, Optional[Attempt]] = {}
-        for attempt, names in places.items():
-            if attempt.home in names:
-                names = [attempt.home]
-            for name in names:
-                if name in gradable and name not in found:
-                    found[name] = self._location(attempt, name)
-                    break
+        placed = set()
+        for uploader, attempt in self._selection.finalists:
+            name = self._directory_of(uploader)
+            if attempt not in placed and name in gradable:
+                found[name] = self._location(attempt, uploader)
+                placed.add(attempt)
         return found
 
-    def _location(self, attempt: Attempt, name: str) -> Optional[Attempt]:
-        """The part of an attempt that meta.json stores."""
+    def _location(self, attempt: Attempt, student: str) -> Optional[Attempt]:
+        """The part of an attempt that the student's meta.json stores."""
+        name = self._directory_of(student)
         if attempt.kind == SAVED:
             return Attempt(SAVED, attempt.id, attempt.when, attempt.is_late,
                            home="" if attempt.home == name else attempt.home)
-        is_newest = attempt.home == name or name in attempt.last_of
+        is_newest = attempt.home == submitter(self._rows[student])
         if attempt.kind == DOWNLOAD:
             return None if is_newest else Attempt(FILES, attempt.id,
                                                   attempt.when)
@@ -200,13 +197,16 @@ class Attempts:
         pending = self._why_pending(choice, result) or \
             upload.meta.get("pending")
         is_plain = len(team.uploads) == 1 and choice.winner.is_last \
-            and not choice.first and upload is team.uploads[0]
+            and not choice.first and upload is team.uploads[0] \
+            and not is_gone(upload)
         uploaders = set(map(submitter, team.uploads))
         rows = [partners.share(upload, member) for member in members]
         for row in rows:
             row.meta.update(
                 pending=pending, reason=choice.reason,
-                needs_time=attempt_notices.needs_time(choice),
+                needs_time=choice.untimed == attempt,
+                is_platforms_team=not team.is_listed
+                and "has_history" in upload.meta,
                 team_reason=attempt_notices.team_reason(
                     choice, row.meta.get("with_name", "")))
             has_own_time = self._late is None or (
@@ -259,13 +259,16 @@ class Attempts:
         """Stores the time that a report has used for each download."""
         for name, upload in self._uploads.items():
             if upload.meta.get("pending") or name in self._outdated or \
-                    not upload.meta.get("sha256") or \
-                    lateness.earlier_attempt(upload):
+                    not upload.meta.get("sha256"):
+                continue
+            when = repeats.last_time(upload, self._late)
+            if lateness.earlier_attempt(upload):
+                if when and upload.meta.get("version"):
+                    history.note_ungraded(self._history, upload, when)
                 continue
             folder = upload.folder.with_name(name)
             record = history.record_of(self._history, Graded(
                 name, folder, store.read_json(folder / store.META)))
-            when = repeats.last_time(upload, self._late)
             # Canvas's unflagged work was on time, whatever a table says later.
             is_on_time = identity.platform_of(upload) == people.CANVAS and \
                 not record.is_late

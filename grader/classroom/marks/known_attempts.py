@@ -28,18 +28,23 @@ def collect(results: pathlib.Path, uploads: Sequence[Graded],
             authors: Mapping[str, Tuple[str, ...]], records: History,
             late: Optional[Late]) -> List[Attempt]:
     """`authors` has the students whom each upload names, by its directory."""
-    present = {author for upload in uploads if not is_gone(upload)
-               for author in authors[submitter(upload)]}
+    newest: Dict[str, str] = {}  # An old group may still list a student.
+    for upload in uploads:
+        for name in () if is_gone(upload) else authors[submitter(upload)]:
+            newest[name] = max(newest.get(name, ""), _when(upload))
     found: List[Attempt] = []
     for upload in uploads:
         home = submitter(upload)
-        own = _of_upload(results, upload, authors[home],
-                         records.get(home, ()), late)
+        names, own_records = authors[home], records.get(home, ())
+        own = _of_upload(results, upload, names, own_records, late)
         if is_gone(upload):
-            absent = tuple(name for name in authors[home]
-                           if name not in present)
-            own = _left_behind(upload, own, absent)
-        found += own
+            own = _left_behind(upload, own, own_records)
+            last_of = tuple(name for name in names if name not in newest)
+        else:
+            last_of = tuple(name for name in names
+                            if newest[name] == _when(upload))
+        found += [attempt._replace(last_of=last_of) if attempt.last_of
+                  else attempt for attempt in own]
     return _merged(found, authors)
 
 
@@ -70,6 +75,10 @@ def _was_selected(upload: Graded, attempt: Attempt) -> bool:
     # Older kits stored no file names.
     return attempt.home == submitter(upload) and (
         graded.kind == attempt.kind == DOWNLOAD or graded[:3] == attempt[:3])
+
+
+def _when(upload: Graded) -> str:
+    return str(upload.meta.get("when") or "")
 
 
 def _paths(upload: Graded) -> str:
@@ -149,8 +158,10 @@ def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
                   if when != last.when or is_own_time][-1:]
         if attempt.is_punctual and "" in record.times:
             whens.append("")
-        is_kept = history.files_of(results, last.home, record.work).is_dir()
-        if not is_kept and not _was_selected(upload, attempt):
+        if not record.work:
+            attempt = attempt._replace(kind=MISSING)
+        elif not (history.files_of(results, last.home, record.work).is_dir()
+                  or _was_selected(upload, attempt)):
             # A refused upload has no files, and a clone has its commits.
             if record.content == record.work or meta.get("clone"):
                 return []
@@ -169,9 +180,11 @@ def _with_result(upload: Graded, attempt: Attempt) -> Attempt:
 
 
 def _left_behind(upload: Graded, attempts: Sequence[Attempt],
-                 absent: Tuple[str, ...]) -> List[Attempt]:
-    """Without the download, only graded and saved files are left. The last
-    attempt stays the last for the authors who are absent from the new one."""
+                 records: Sequence[Record]) -> List[Attempt]:
+    """Without the download, only graded and saved files are left. A table
+    may have lost the upload's row as well."""
+    recorded = [when for record in records for when in record.times
+                if record.upload == upload.meta.get("upload")]
     found = []
     for attempt in attempts:
         is_last_graded = attempt.last_of and not earlier_attempt(upload)
@@ -183,8 +196,9 @@ def _left_behind(upload: Graded, attempts: Sequence[Attempt],
                 digests=repeats.digests(upload)))
         elif attempt.kind != SAVED:
             attempt = attempt._replace(kind=MISSING, id="")
-        found.append(attempt._replace(
-            last_of=absent if attempt.last_of else (), listed_for=()))
+        if attempt.last_of and not attempt.when and recorded:
+            attempt = attempt._replace(when=recorded[-1])
+        found.append(attempt._replace(listed_for=()))
     return found
 
 

@@ -82,7 +82,7 @@ def mismatch(upload: Graded, records: Sequence[Record], late: Optional[Late],
         return ""
     when, work, why = time.isoformat(), upload.meta["sha256"], ""
     is_moodle = source_of(upload, late) == people.MOODLE
-    records = [old for old in records if old.times]
+    records = [old for old in records if old.times and old.work]
     own = [old for old in records if old.work == work]
     if own and own[-1].times[-1] == when:
         return ""

@@ -93,6 +93,7 @@ class Choice(NamedTuple):
     reason: str       # "" if it is simply the last upload
     first: Optional[Attempt]    # the same files earlier, if their time counts
     missing: Optional[Attempt]  # It would count if its files were available.
+    untimed: Optional[Attempt]  # Its time matters, and a table can give it.
     rivals: Tuple[Tuple[Finalist, Why], ...]  # with other files
     too_late: Tuple[Attempt, ...]  # last uploads that earn a member nothing
     # The members because of whom a last upload was passed over, although it
@@ -262,7 +263,7 @@ class _Contest:
         when, first = self._time_of(winner.attempt)
         return Choice(
             winner, when, self._reason(winner, first), first,
-            None if ideal.has_files else ideal,
+            None if ideal.has_files else ideal, self._untimed(winner, when),
             tuple(reversed(rivals.values())), too_late,
             self._passed_over_for(too_late, best.attempt))
 
@@ -300,6 +301,20 @@ class _Contest:
         if is_late and is_earlier or is_repeat:
             return first.when or "", first
         return own or first.when or "", None
+
+    def _untimed(self, winner: Finalist, when: str) -> Optional[Attempt]:
+        """An earlier version without a time that counts, or that has the same
+        files as a late attempt that counts."""
+        attempt, due = winner.attempt, self._policy.due
+        if not when:
+            return attempt if attempt.version and not winner.is_last else None
+        if due is None or moment(when, due) <= due:
+            return None
+        return next((
+            other for uploader in self._team.uploaders
+            for other in self._by_author.get(uploader, ())
+            if other.version and not (other.when or other.last_of)
+            and _is_same(other, attempt)), None)
 
     def _reason(self, winner: Finalist, first: Optional[Attempt]) -> str:
         attempt = winner.attempt

@@ -21,7 +21,7 @@ _NAME = "attempts.json"
 
 @dataclass
 class Record:
-    work: str        # the hash of the graded content
+    work: str        # the hash of the graded content; "" if not graded
     upload: str      # a digest of the download's file names and bytes
     submission: str  # those file names, which have the platform's ids
     is_late: bool    # Canvas's flag
@@ -73,6 +73,18 @@ def record_of(history: History, one: Graded) -> Record:
             [*found.authors, one.student, *one.meta.get("partners", ())]))
     records[:] = [*(old for old in records if old is not found), found]
     return found
+
+
+def note_ungraded(history: History, upload: Graded, when: str) -> None:
+    """Keeps the time of a numbered upload in whose place an earlier attempt
+    was graded. A later download may have its files without the time."""
+    meta = upload.meta
+    records = history.setdefault(upload.student, [])
+    records[:] = [
+        Record("", meta["upload"], meta["submission"], False, [when],
+               version=meta["version"], serial=meta["serial"]),
+        *(old for old in records
+          if old.work or old.submission != meta["submission"])]
 
 
 def files_of(results: pathlib.Path, student: str, work: str) -> pathlib.Path:
