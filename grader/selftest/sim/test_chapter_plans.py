@@ -14,6 +14,7 @@ from conclave.bugs import planted
 from conclave.course import discover, results, safety, syllabus
 from conclave.course.spec import SIM
 from conclave.engine import explore, trial
+from conclave.language.scene import Operation
 from conclave.worlds import sim_words
 from full_run import IS_FULL
 from generated_courses import plan_of
@@ -136,6 +137,14 @@ class Plans(unittest.TestCase):
                                  code=with_bug(name)).splitlines()
                 failed = [line for line in lines if re.search(failure, line)]
                 self.assertGreaterEqual(len(failed), seeds / 20)
+
+    def test_a_report_takes_no_time_to_live_for_an_error(self):
+        told = simulate("tell", "store-commands", "seed=1")
+        replies = set(re.findall(r"(?m)^Y \d+ \d+ (-\w+)", told))
+        errors = {reply for reply in replies
+                  if Operation(1, "", 0, reply=reply)._has_error_text}
+        self.assertEqual(replies - errors, {"-1", "-2"})
+        self.assertIn("-MOVED", errors)
 
     def test_shrinking_makes_commands_small(self):
         code = with_bug("checksum-of-first-page")
