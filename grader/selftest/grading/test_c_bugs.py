@@ -8,7 +8,8 @@ import subprocess
 import tempfile
 import unittest
 
-from c_bugs import PART_A, TWO_TESTS, Planted
+from c_bugs import ONE_TEST, PART_A, TWO_TESTS, Planted
+from conclave.reports import timeline
 from paths import ROOT
 
 SLOW = 70
@@ -66,9 +67,14 @@ class Crashes(Planted):
         self.plant("static void (*volatile wild)(void) = (void (*)(void))8;\n"
                    "static void job(void *arg)\n{\n    wild(); /* here */\n}",
                    'co_spawn("job", job, NULL); /* spawn */')
-        self.assert_shows(self.grade(), "location " + self.line("here"),
-                          "invalid function pointer", "timeline ",
+        pages = self.folder / "pages"
+        self.assert_shows(self.grade(*ONE_TEST, "--html", pages),
+                          "location " + self.line("here"),
+                          "invalid function pointer",
                           "spawned at " + self.line("spawn"))
+        page, = pages.glob("election-*.html")
+        wrong = timeline.data_of(page.read_text())["wrong"]
+        self.assertLess(wrong["focus"][0], 1000)
         self.assert_shows(
             self.grade("--only", "one_vote_a_term", "--world", "real"),
             "location " + self.line("here"), "invalid function pointer")
