@@ -19,6 +19,9 @@ def render(view: View) -> str:
     lines = [f"## {points} of {most} points", ""]
     if view.result.get("trouble"):
         lines += [cell(str(view.result["trouble"])), ""]
+    first = common._first_notes(view)
+    for sentence in first:
+        lines += [cell(sentence), ""]
     lost = common.lost_points(view)
     lines += [f"### {causes.heading(lost)}", ""] * bool(lost)
     for cause in lost:
@@ -33,6 +36,8 @@ def render(view: View) -> str:
             f"of {sum(map(common.max_score, tests))} | "
             f"{sum(map(common.passed, tests))} of {len(tests)} |")
     for sentence in common.notes(view):
+        if sentence in first:
+            continue
         head, _, rest = sentence.partition("\n")
         lines += ["", cell(head)] + (_block(rest) if rest else [])
     for lab in view.result["labs"]:

@@ -17,14 +17,16 @@ def render(view: View) -> str:
 
 def lines(view: View) -> List[str]:
     """All of it."""
-    said = common.notes(view)
+    first = common._first_notes(view)
+    said = [one for one in common.notes(view) if one not in first]
     short = [one for one in said if "\n" not in one]
     total = causes.total(view.result, *common.total(view))
     steps = view.result.get("adjustments", {}).get("steps", ())
     found: List[str] = []
     for paragraph in (
             str(view.result.get("trouble") or ""),
-            f"Total: {total}" * bool(view.result["labs"]), common.by_cause(view),
+            f"Total: {total}" * bool(view.result["labs"]), *first,
+            common.by_cause(view),
             "\n  ".join(["Adjustments by your instructor:", *steps]) * bool(steps),
             "\n".join(short)):
         found += [*paragraph.splitlines(), ""] * bool(paragraph)

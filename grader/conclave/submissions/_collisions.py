@@ -105,9 +105,12 @@ class Collisions:
             return Cause(
                 reason, f"Delete the unfinished definition at {there}.")
         if symbol in _definitions.in_source(skeleton or b"") or \
-                self._has_prototype(symbol) or not (ours and theirs):
-            return Cause(reason, f"Delete the definition at {here}, or give "
-                                 "it another name.")
+                self._is_in_a_header(symbol) or not (ours and theirs):
+            remove = f"Delete the definition at {here}"
+            if ours and ours.declaration:
+                remove = ("To share one variable, replace the definition at "
+                          f"{here} with `{ours.declaration}`")
+            return Cause(reason, f"{remove}. Or give it another name.")
         remedy = ("To give each file its own, write `static` before both "
                   "definitions.")
         if ours.declaration:
@@ -115,10 +118,12 @@ class Collisions:
                        f"{here} with `{ours.declaration}`.")
         return Cause(reason, remedy)
 
-    def _has_prototype(self, function: str) -> bool:
-        """Whether a header declares it, so that it cannot become static."""
-        prototype = re.compile(rf"\b{function}\s*\([^{{}};]*\)\s*;".encode())
-        return any(prototype.search(content) for taken in self._labs.values()
+    def _is_in_a_header(self, symbol: str) -> bool:
+        """Whether a header declares a name, so that it cannot be static."""
+        declaration = re.compile(
+            rf"\b{symbol}\s*\([^{{}};]*\)\s*;|\bextern\b[^;]*\b{symbol}\b"
+            .encode())
+        return any(declaration.search(content) for taken in self._labs.values()
                    for name, content in taken.files.items()
                    if name.endswith(".h"))
 

@@ -138,6 +138,13 @@ class PrairieLearn(unittest.TestCase):
         hidden = found["tests"][2]
         self.assertNotIn("a rule", hidden["output"])
 
+    def test_a_file_that_did_not_build_comes_before_the_failures(self):
+        lab = {**RESULT["labs"][0], "build_log": "rpc.c:1: error: no"}
+        view = look({**RESULT, "labs": [lab], "notes": ["A file is out."]})
+        for render in common.opening, text.render, markdown.render:
+            _, after = render(view).split("A file is out.")
+            self.assertIn("by cause", after)
+
     def test_what_does_not_build_is_not_gradable(self):
         lab = {**RESULT["labs"][0], "build_log": "rpc.c:1: error: no",
                "tests": [test_of("rpc/a", "not_built", 0, 5)]}

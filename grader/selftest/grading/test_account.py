@@ -1,0 +1,98 @@
+"""The account of files gives each kind of problem its own remedy. The tools'
+output is written by hand here; test_layouts.py has real builds."""
+
+import pathlib
+import tempfile
+import unittest
+
+from conclave.submissions import _accounting, salvage, stage_files
+
+LAB = "9-fake"
+SKELETON = "".join(f"int {name}(void)\n{{\n    /* Your code here. */\n}}\n"
+                   for name in ("start", "stop"))
+WRITTEN = SKELETON.replace("/* Your code here. */", "return 1;")
+HEADER = "int start(void);\nint\nstop(void);\nint other(void);\n"
+UNDEFINED = f"obj/{LAB}/main.c.o calls helper(): nothing defines it\n"
+
+
+def twice(name, again, first):
+    return (f"ld: obj/{LAB}/{again}.o:(.data+0x0): multiple definition of "
+            f"`{name}'; obj/{LAB}/{first}.o:(.data+0x0): first defined here\n")
+
+
+class Remedies(unittest.TestCase):
+    def account(self, files, output, failed=()):
+        top = tempfile.TemporaryDirectory(prefix="cv-test-")
+        self.addCleanup(top.cleanup)
+        root = pathlib.Path(top.name)
+        mine = root / "mine" / LAB
+        for directory, texts in (
+                (root / "labs" / LAB, {"main.c": SKELETON, "b.c": ""}),
+                (mine, {"main.c": WRITTEN, "b.c": "", **files})):
+            for name, text in texts.items():
+                (directory / name).parent.mkdir(parents=True, exist_ok=True)
+                (directory / name).write_text(text)
+        tried = salvage.Salvage(root)
+        tried.learn(output.replace("@", str(mine)),
+                    {(LAB, name) for name in failed}, {LAB: mine})
+        taken = stage_files.take(mine, "lab", {"main.h": HEADER.encode()})
+        return _accounting.account(root, {LAB: taken}, {LAB: mine}, tried)
+
+    def remedies(self, *args):
+        return [entry.remedy for entry in self.account(*args).needed]
+
+    def test_conflict_markers(self):
+        remedy, = self.remedies(
+            {}, "@/main.c:2:1: error: version control conflict marker in "
+            "file\n", ["main.c"])
+        self.assertRegex(remedy, "^Finish the merge")
+
+    def test_a_static_function_does_not_make_an_unused_file_needed(self):
+        for kind, remedies in (
+                ("static", []), ("", ["Run `mv lab/src/a.c lab/a.c`."])):
+            files = {"src/a.c": f"{kind} int helper(void) {{ return 1; }}"}
+            self.assertEqual(self.remedies(files, UNDEFINED), remedies)
+
+    def test_a_name_that_other_files_use_is_not_made_static(self):
+        function = "int {}(void) {{ return 2; }}\n".format
+        for name, files, remedy in (
+                ("stop", {"a.c": function("stop")},
+                 "Delete the definition at lab/a.c:1."),
+                ("f", {"a.c": function("f"), "b.c": function("f"),
+                       "a.h": "int f(void);"},
+                 "Delete the definition at lab/a.c:1."),
+                ("x", {"a.c": "int x;", "b.c": "int x;",
+                       "a.h": "extern int x;"},
+                 "To share one variable, replace the definition at lab/a.c:1 "
+                 "with `extern int x;`.")):
+            files["a.c"] += "\nint g(void) {}\n" * 2 + "\n".join("abcdefg")
+            first = "main.c" if name == "stop" else "b.c"
+            self.assertEqual(self.remedies(files, twice(name, "a.c", first)),
+                             [f"{remedy} Or give it another name."])
+
+    def test_a_definition_that_a_macro_makes_has_no_line(self):
+        files = {"a.c": '#include "a.h"\nDEFINE(x);', "b.c": "DEFINE(x);",
+                 "a.h": '#include "a.h"\n'}
+        entry, = self.account(files, twice("x", "a.c", "b.c")).needed
+        self.assertEqual(entry.reason, "both lab/b.c and lab/a.c define x")
+
+    def test_a_copy_is_not_blamed_for_the_loss_of_its_original(self):
+        files = {"main.c": f"int x;\n{WRITTEN}", "b.c": "int x;\n",
+                 "main2.c": WRITTEN}
+        account = self.account(files, twice("x", "main.c", "b.c")
+                               + twice("stop", "main2.c", "main.c"))
+        self.assertEqual(
+            [entry.reason for entry in account.needed],
+            ["both lab/b.c:1 and lab/main.c:1 define the variable x"])
+
+    def test_the_original_stays_whatever_the_linker_saw_first(self):
+        files = dict.fromkeys(("a.c", "a-old.c"), "int f(void) {}\n")
+        account = self.account(files, twice("f", "a.c", "a-old.c"))
+        self.assertEqual(account.needed, [])
+        self.assertRegex(account.notes()[0], r"^lab/a-old\.c was left out")
+
+    def test_a_reformatted_line_of_a_header_is_no_edit(self):
+        edited = "#define MINE 1\n" + HEADER.replace("int\n", "int ")
+        note, = self.account({"main.h": edited}, "").notes()
+        self.assertIn("Move what you added at line 1 to", note)
+        self.assertNotIn("Adapt", note)
