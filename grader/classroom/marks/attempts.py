@@ -12,6 +12,7 @@ no directory has the result of the selected attempt, the student is pending.
 from __future__ import annotations
 
 import dataclasses
+import datetime
 import functools
 import pathlib
 from typing import Container, Dict, List, Optional, Sequence, Tuple
@@ -29,6 +30,7 @@ from . import (attempt_notices, known_attempts, lateness, partners, repeats,
 from .known_attempts import has_result, is_gone
 from .lateness import Late
 from .partners import Team, submitter
+from .repeats import is_checked as is_checked  # noqa: F401 - moved
 from .selection import Choice
 
 OTHER_ATTEMPT = ("with these times and deadlines, another attempt or commit "
@@ -293,3 +295,17 @@ def _as_facts(team: Team) -> selection.Team:
         tuple(row.student for row in team.members), tuple(team.uploaders),
         team.is_listed, tuple(row.student for row in named),
         bool(team.overruled))
+
+
+# Kit 1.13's functions, for scripts. `one` is from Attempts.rows().
+
+def explanation(one: Graded, late: Optional[Late]) -> str:
+    return str(one.meta.get("reason") or "")
+
+
+def cutoff(one: Graded, late: Optional[Late]) -> Optional[datetime.datetime]:
+    """The time up to which a clone's commits were graded; None for all."""
+    earlier = lateness.earlier_attempt(one)
+    time = times.from_iso(earlier.when) if earlier and earlier.when else \
+        lateness.last_submitted(one, late)
+    return lateness.commit_limit(one, time, late) if time else None

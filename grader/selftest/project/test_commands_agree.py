@@ -79,6 +79,13 @@ class Agreement(unittest.TestCase):
         with self.assertRaisesRegex(course_file.BadCourse, "early, kv.late"):
             options.parse(["kv.soon"])
 
+    def test_make_takes_a_deadline_from_the_environment(self):
+        for value, is_taken in ("kv.early", True), ("physics.2", False):
+            output = subprocess.check_output(
+                ["make", "-n", "grade"], cwd=ROOT, text=True,
+                env={"PATH": os.environ["PATH"], "LAB": value})
+            self.assertEqual(f"grader/grade {value} " in output, is_taken)
+
     def test_learn_opens_the_steps_of_a_deadline(self):
         self.use_deadlines()
         for name in "kv.early", "kv.late":
