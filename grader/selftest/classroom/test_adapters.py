@@ -13,6 +13,7 @@ from unittest import mock
 
 from adapters import (autolab, classroom50, common, convert, github, gradescope,
                       markdown, prairielearn, tap)
+from adapters.text import render as render_text
 from adapters.shown import STAFF, Shown, look
 from paths import ROOT
 
@@ -141,7 +142,7 @@ class PrairieLearn(unittest.TestCase):
     def test_a_file_that_did_not_build_comes_before_the_failures(self):
         lab = {**RESULT["labs"][0], "build_log": "rpc.c:1: error: no"}
         view = look({**RESULT, "labs": [lab], "notes": ["A file is out."]})
-        for render in common.opening, text.render, markdown.render:
+        for render in common.opening, render_text, markdown.render:
             _, after = render(view).split("A file is out.")
             self.assertIn("by cause", after)
 
