@@ -36,6 +36,7 @@ PARSERS = {"grader/learn": "grader/conclave/learn/main.py",
            "grader/hunt": "grader/conclave/hunting/cli",
            "grader/grade-class": "grader/classroom/",
            "grader/bake-off": "grader/classroom/bake_off",
+           "grader/selftest/steps": "grader/selftest/support/step_commands",
            "grader/convert": "grader/adapters/"}
 
 
