@@ -20,6 +20,7 @@ _SEARCHED = ("handout", "labs", OWN_TESTS, *(f"grader/{name}" for name in (
     "confine", "linear", "net", "proxy", "rules", "sim")))
 _MARK = re.compile(r"(?i)[ (.-]|_?\d|_(copy|old|orig|bak|ba[cs]|local|remote)")
 _SAYS_COPY = re.compile(r"(?i)copy|old|orig|bak|backup|conflict|[ (]\d")
+_NEVER = ".h", ".md", "__pycache__"  # These collide with nothing.
 _LAB = re.compile(r"(\d+)-([a-z]+)")
 _DEFINES = {  # by a file's suffix: a test, a symbol, or nothing
     ".py": r"(?ms)^@[\w.]*(?:(?:test|exploration)\(|\(\s*f?[\"']).*?"
@@ -42,18 +43,20 @@ def glob(directory: pathlib.Path, pattern: str) -> List[pathlib.Path]:
 def find(root: pathlib.Path) -> List[str]:
     """Every copy that could be taken for a part of the kit."""
     found = [path for top in _SEARCHED for path in below(f"{root}/{top}")]
-    found += filter(original_of, map(str, root.glob("grader/conclave/*")))
+    top = f"{root}/grader/conclave"
+    found += filter(original_of, (f"{top}/{name}" for name in _listing(top)))
     return sorted(os.path.relpath(path, root) for path in found)
 
 
 def below(directory: str) -> Iterator[str]:
     """The copies below a directory. A build accounts for a lab's C files."""
     names = _listing(directory)
-    for name in names:
+    skipped = _NEVER + (".c",) if "lab.mk" in names else _NEVER
+    for name in (name for name in names if not name.endswith(skipped)):
         path = f"{directory}/{name}"
-        if not ("lab.mk" in names and name[-2:] == ".c") and original_of(path):
+        if original_of(path):
             yield path
-        elif not re.search(r"\.|__pycache", name) and not os.path.islink(path):
+        elif "." not in name and not os.path.islink(path):
             yield from below(path)
 
 
@@ -67,9 +70,10 @@ def original_of(path: str) -> str:
     parent, _, name = path.rpartition("/")
     if parent.endswith("/labs") and os.path.exists(f"{path}/lab.mk"):
         return _original_lab(parent, name)
-    stem, suffix = os.path.splitext(name)
-    if suffix not in _DEFINES:
-        stem, suffix = name, ""
+    suffix = name[name.rfind("."):] if name.endswith((*_DEFINES,)) else ""
+    stem = name.removesuffix(suffix)
+    if not _MARK.search(stem):
+        return ""
     names = [stem[:mark.start()] + suffix for mark in _MARK.finditer(stem, 1)]
     names += [name[mark.end():] for mark in re.finditer("[ -](?=.)", stem)]
     for original in (f"{parent}/{other}" for other in names):
@@ -83,9 +87,10 @@ def _original_lab(labs: str, name: str) -> str:
     declared = re.findall(r"(?m)^(\w+)\.(?:app|below) *:?=",
                           _text(f"{labs}/{name}/lab.mk"))
     own = _LAB.fullmatch(name)
+    if own and own[2] in declared:
+        return ""
     for other in filter(None, map(_LAB.fullmatch, _listing(labs))):
-        if other[2] in declared and (
-                not own or own[1] == other[1] and own[2] not in declared):
+        if other[2] in declared and (not own or own[1] == other[1]):
             return f"{labs}/{other[0]}"
     return ""
 
@@ -133,7 +138,8 @@ def _listing(directory: str) -> List[str]:
 
 def _text(path: str) -> str:
     try:
-        return pathlib.Path(path).read_text(errors="surrogateescape")
+        with open(path, errors="surrogateescape") as file:
+            return file.read()
     except OSError:
         return ""
 
