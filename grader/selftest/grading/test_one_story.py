@@ -100,6 +100,10 @@ class Votes(unittest.TestCase):
                     self.run_of(last, vote(3, *claimed)))
                 self.assertEqual(bool(found), (1, last) > claimed)
 
+    def test_a_vote_does_not_explain_another_rule(self):
+        run = replace(self.run_of(5, vote(3, 1, 3)), rule="commit-quorum")
+        self.assertIsNone(vote_for_stale_log(run))
+
     def test_entries_from_a_later_leader_prove_nothing(self):
         for term, is_wrong in (2, True), (3, True), (4, False):
             later = (Method.APPEND_ENTRIES, encode_request(

@@ -89,6 +89,17 @@ class Seeds(WithMemory):
         self.assertEqual(explanation.notes_of(result),
                          ["Seed 9 passes now, but seed 4 fails."])
 
+    def test_a_failure_that_does_not_repeat_still_fails(self):
+        class Once(set):
+            def __contains__(self, seed):
+                is_there = super().__contains__(seed)
+                self.discard(seed)
+                return is_there
+
+        replay = self.trial().with_seed(9)
+        self.grade(replay, {9})
+        self.assertFalse(self.grade(replay, Once({4})).passed)
+
     def test_other_runs_neither_recheck_nor_forget(self):
         replay = self.trial().with_seed(9)
         self.grade(replay, {9})
@@ -182,7 +193,9 @@ class Timings(WithMemory):
         _, fixed = reference()
         for bug in "votes-twice", "leader-keeps-role":
             trial, first = self.failed_trial(bug)
+            remembered = trial.memory.read_bytes()
             result = _recheck.run(trial, lucky)
+            self.assertEqual(trial.memory.read_bytes(), remembered)
             self.assertEqual((result.status, result.seed),
                              (FAILED, first.seed))
             self.assertIn("another timing", explanation.notes_of(result)[0])

@@ -295,6 +295,20 @@ class Drawn(unittest.TestCase):
         self.assertEqual(access.low_contrast(self.browser, "timeline.paint"), [])
         self.assertEqual(access.axe_violations(self.browser), [])
 
+    def test_an_arrow_gives_an_entry_its_own_term(self):
+        scene = make_scene(0)
+        method = Method.APPEND_ENTRIES
+        scene.record.frames[:] = [Frame(
+            "REQUEST", method, n, encode_request(
+                method, term=4, prev_log_index=1,
+                entries=[(term, b"") for term in terms]), n=n, frm=1, to=2)
+            for n, terms in enumerate(([1], [4, 4], [1, 4], []), 1)]
+        self.dump(timeline.page(scene, result()))
+        self.assertEqual(
+            self.browser.run("timeline.frames.map((frame) => frame.brief)"),
+            ["entry 2:t1 in t4", "entries 2–3:t4", "entries 2–3 in t4",
+             "heartbeat t4"])
+
     def test_a_page_without_frames(self):
         scene = make_scene(0)
         scene.operations.clear()
