@@ -123,10 +123,10 @@ def _contents(path: str) -> Tuple[Set[str], Set[str]]:
     names: Set[str] = set()
     lines: Set[str] = set()
     for file in [*pathlib.Path(path).glob("**/*"), pathlib.Path(path)]:
-        if file.suffix in (*_DEFINES, ".h", ".mk"):
+        if file.suffix in (*_DEFINES, ".h", ".mk", ".scenario"):
             text, pattern = _text(str(file)), _DEFINES.get(file.suffix)
             lines.update(line for line in text.splitlines() if len(line) > 4)
-            # Headers and makefiles collide by their names.
+            # Headers, makefiles and scenarios collide by their names.
             names.update(re.findall(pattern, text) if pattern else [file.name])
     return names, lines
 

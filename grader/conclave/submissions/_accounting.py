@@ -48,8 +48,9 @@ class _Accounting:
         self._root, self._labs, self._built = root, labs, built
         self._salvage = salvage
         self._collisions = Collisions(labs, salvage)
+        # The linker may also name a file of a supplied solution.
         self._left_out = [(lab, name) for lab, name in sorted(salvage.left_out)
-                          if name in labs[lab].files]
+                          if lab in labs and name in labs[lab].files]
         self._lacking = {name for missing in salvage.lacking
                          for name in missing.names}
         # These exist in unused files, so nothing may call them missing.

@@ -91,6 +91,12 @@ class Remedies(unittest.TestCase):
         self.assertEqual(account.needed, [])
         self.assertRegex(account.notes()[0], r"^lab/a-old\.c was left out")
 
+    def test_a_file_of_a_supplied_lab_is_not_in_the_account(self):
+        output = twice("x", "util.c", "b.c").replace(LAB, "8-supplied", 1)
+        account = self.account({"b.c": "int x;\n"}, output)
+        self.assertEqual(sorted(entry.path for entry in account.entries),
+                         ["lab/b.c", "lab/main.c"])
+
     def test_a_reformatted_line_of_a_header_is_no_edit(self):
         edited = "#define MINE 1\n" + HEADER.replace("int\n", "int ")
         note, = self.account({"main.h": edited}, "").notes()

@@ -49,7 +49,8 @@ class Strays(Scratch):
             "handout/apps/rpc/app.c": CODE,
             "handout/apps/rpc-mine/app.c": CODE,
             "my-tests/1-rpc/test.py": TEST.format("first"),
-            "my-tests/1-rpc/test 2.py": TEST.format("second")}
+            "my-tests/1-rpc/test 2.py": TEST.format("second"),
+            "my-tests/2-election/split.scenario": "nodes 3\ntimeout 1\n"}
     COPIES = {
         "labs/1-rpc": ["1-rpc-backup", "1-rpc copy", "1-rpc (1)", "1-rpcold",
                        "Copy of 1-rpc", "backup", "1-rpc.bak"],
@@ -58,7 +59,8 @@ class Strays(Scratch):
         "handout/runtime": ["runtime-old", "runtime copy"],
         "handout/runtime/co.c": ["co 2.c", "co-LAPTOP.c", "co_old.c", "co2.c",
                                  "co.sync-conflict-1.c", "Copy of co.c"],
-        "my-tests/1-rpc/test.py": ["test copy.py"]}
+        "my-tests/1-rpc/test.py": ["test copy.py"],
+        "my-tests/2-election": ["2-election copy"]}
 
     def setUp(self):
         super().setUp()
