@@ -11,7 +11,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 10
+SLOW = 9
 
 from conclave.common import c_source
 from conclave.course import discover, kit, results
@@ -123,7 +123,7 @@ class Sentences(unittest.TestCase):
 
 
 class Submissions(unittest.TestCase):
-    """Real ones, built for both worlds."""
+    """Real builds. test_layouts.py has more cases for the simulator."""
 
     @classmethod
     def setUpClass(cls):
@@ -161,22 +161,20 @@ class Submissions(unittest.TestCase):
 
     def test_a_stage_without_one_of_its_files(self):
         (self.stage / "applier.c").unlink()
-        for world in (SIM, REAL):
-            self.assertRegex(
-                self.told(world),
-                r"^\w+\(\) and \d+ more functions are missing: "
-                r"labs/3-replication/applier\.c should define them, but the "
-                r"submission has no such file\. .* skeleton instead\.$")
+        self.assertRegex(
+            self.told(REAL),
+            r"^\w+\(\) and \d+ more functions are missing: "
+            r"labs/3-replication/applier\.c should define them, but the "
+            r"submission has no such file\. .* skeleton instead\.$")
 
     def test_a_file_that_does_not_compile_is_left_out_and_told_once(self):
         self.change("applier.c", r"(?m)^(\w.* \**)await_propose\(",
                     r"nonsense \1await_propose(")
-        for world in (SIM, REAL):
-            account = self.build(world)
-            (note,) = account.notes()
-            self.assertRegex(note, r"^labs/3-replication/applier\.c was left out, "
-                                   r"since it does not compile: line \d+: ")
-            self.assertRegex(account.log, r"labs/3-replication/applier\.c:\d+:")
+        account = self.build(REAL)
+        (note,) = account.notes()
+        self.assertRegex(note, r"^labs/3-replication/applier\.c was left out, "
+                               r"since it does not compile: line \d+: ")
+        self.assertRegex(account.log, r"labs/3-replication/applier\.c:\d+:")
 
     def test_a_helper_that_does_not_compile_ends_who_calls_it(self):
         path = self.stage / "applier.c"
@@ -190,13 +188,12 @@ class Submissions(unittest.TestCase):
     def test_of_two_files_that_define_the_same_the_kits_stays(self):
         (self.stage / "all.c").write_text('#include "applier.c"\n')
         shutil.copy(self.stage / "applier.c", self.stage / "Applier.c")
-        for world in (SIM, REAL):
-            notes = sorted(self.build(world).notes())
-            self.assertEqual(len(notes), 2)
-            self.assertRegex(notes[0], r"^\S+/Applier\.c was left out because it is "
-                                       r"another version of \S+/applier\.c\. ")
-            self.assertRegex(notes[1], r"^\S+/all\.c was left out because "
-                                       r"\S+/all\.c:1 includes applier\.c, ")
+        notes = sorted(self.build(REAL).notes())
+        self.assertEqual(len(notes), 2)
+        self.assertRegex(notes[0], r"^\S+/Applier\.c was left out because it is "
+                                   r"another version of \S+/applier\.c\. ")
+        self.assertRegex(notes[1], r"^\S+/all\.c was left out because "
+                                   r"\S+/all\.c:1 includes applier\.c, ")
 
     def test_a_main_of_the_students_own_is_left_out(self):
         (self.stage / "try.c").write_text("int main(void) { return 0; }\n")
@@ -309,6 +306,6 @@ class Submissions(unittest.TestCase):
             r"\Alabs/3-replication/applier\.c:\d+ calls strdup\(\), which C11 "
             r"does not declare: write #define _GNU_SOURCE [^\n]*\nlabs/3-replication/"
             r"applier\.c:\d+ calls own\(\), which is not declared[^\n]*\n"
-            r"3-replication/applier\.c:\d+ calls usleep\(\): it stops the "
+            r"labs/3-replication/applier\.c:\d+ calls usleep\(\): it stops the "
             r"whole node; "
             r"use await_sleep_us\. The node stops if it reaches this call\.\Z")
