@@ -79,6 +79,14 @@ class Crashes(Planted):
             self.grade("--only", "one_vote_a_term", "--world", "real"),
             "location " + self.line("here"), "invalid function pointer")
 
+    def test_a_crash_on_a_damaged_stack(self):
+        self.plant("static int *volatile none;\n"
+                   "__attribute__((noinline)) static void planted(void)\n{\n"
+                   "    void *volatile *frame = __builtin_frame_address(0);\n"
+                   "    frame[1] = (void *)8;\n"
+                   "    *(volatile int *)none = 1; /* here */\n}")
+        self.assert_shows(self.grade(), "location " + self.line("here"))
+
     def test_a_crash_without_lab_code_on_its_stack_shows_the_spawn(self):
         self.plant("", 'co_spawn("job", (void (*)(void *))8, 0); /* spawn */')
         self.assert_shows(self.grade(), "location " + self.line("spawn"),
