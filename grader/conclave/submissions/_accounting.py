@@ -223,8 +223,9 @@ class _Accounting:
                            content: bytes) -> Entry:
         """For an unused file that has the plain name of a used one."""
         used = taken.path(name)
-        work = unused_work(content, taken.files[name],
-                           self._salvage.skeleton(entry.lab, name))
+        skeleton = self._salvage.skeleton(entry.lab, name)
+        work = [f"{function}()" for function
+                in unused_work(content, taken.files[name], skeleton)]
         work += sorted(self._explain_names(content))
         if work:
             return replace(

@@ -56,7 +56,7 @@ class Collisions:
                 "define or use it.")
         remedy = "Delete main()."
         if self._salvage.skeleton(*file) is None:
-            remedy = ("If the file is a program of its own, move it out of "
+            remedy = ("If the file is a separate program, move it out of "
                       f"{self._labs[file[0]].shown}/. Otherwise delete "
                       "main().")
         return Cause(f"{place} defines main(): a node has its own", remedy,

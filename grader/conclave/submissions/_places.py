@@ -40,4 +40,5 @@ def command(*words: str) -> str:
 def keep_one(unused: str, used: str) -> str:
     """The remedy for two versions of one file."""
     return ("If it is the version that you want, run "
-            f"{command('mv', unused, used)}. Otherwise delete it.")
+            f"{command('mv', unused, used)}. Otherwise move it to a "
+            "place outside of labs/, or delete it.")

@@ -73,7 +73,7 @@ class Taken(unittest.TestCase):
         self.assertEqual(notes, [
             "1-rpc/rpc (1).c was left out because 1-rpc/rpc.c also exists. If it is "
             "the version that you want, run `mv '1-rpc/rpc (1).c' 1-rpc/rpc.c`. "
-            "Otherwise delete it."])
+            "Otherwise move it to a place outside of labs/, or delete it."])
 
     def test_of_copies_alone_the_last_counts(self):
         files, notes = self.take({"rpc (2).c": "new", "rpc (1).c": "old",
