@@ -81,13 +81,16 @@ def unreachable(root: pathlib.Path, directory: pathlib.Path, included: str
                     f"the file is named {other}, and names are case-sensitive")
     named = pathlib.Path(os.path.normpath(directory / included))
     # A report must not reveal which files exist outside the user's own.
-    top = root if labs.parent == root else labs
+    top, neighbors = directory, []  # for one lab that was submitted flat
+    if directory.match("[0-9]*-*"):
+        top = root if labs.parent == root else labs
+        neighbors = [labs, *sorted(labs.glob("[0-9]*-*"))]
     places = [named] if top in named.parents else []
     if not os.path.isabs(included):
         places += [directory / path
                    for path in (*own, *in_subdirectories(directory))
                    if path.rpartition("/")[2] == name]
-        places += [lab / name for lab in (labs, *sorted(labs.glob("*-*")))]
+        places += [lab / name for lab in neighbors]
     for path in filter(os.path.isfile, places):
         if path.is_symlink():
             return Unreachable(path, "a symbolic link is not submitted")

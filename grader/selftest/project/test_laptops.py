@@ -156,6 +156,12 @@ class Includes(Scratch):
         for line, (warning, reason) in enumerate(zip(found, reasons), 1):
             self.assertRegex(warning, f"^1-rpc/a.c:{line} .*{reason}")
 
+    def test_a_flat_submission_has_no_neighbors(self):
+        self.write({"work/rpc/a.c": "", "work/2-other/util.h": ""})
+        for included in "util.h", "../2-other/util.h":
+            self.assertIsNone(includes.unreachable(
+                self.top, self.top / "work/rpc", included))
+
     def test_a_file_that_only_this_machine_finds_is_an_error(self):
         """The .d files are those of a disk that ignores case."""
         for included, path, is_error in (
