@@ -22,7 +22,7 @@ from typing import (Callable, Container, Dict, Iterable, List, Mapping,
 
 from conclave.common import times
 
-from ..intake.attempt import COMMIT, DOWNLOAD, Attempt
+from ..intake.attempt import COMMIT, DOWNLOAD, TAG, Attempt
 
 EARLIEST = datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
 
@@ -200,10 +200,13 @@ class _Contest:
             is_useful = not self._is_worthless(attempt)
             time = self._moment(attempt) if attempt.when else \
                 self._policy.due or EARLIEST
+            # A group's repository comes before the work of a former group.
+            is_in_repository = attempt.kind == TAG and \
+                uploader in attempt.listed_for
             return (is_useful,
                     -len(self._shut_out(attempt)) if is_useful else 0,
-                    uploader in attempt.last_of, attempt.version, time,
-                    attempt.serial, attempt.is_listed)
+                    uploader in attempt.last_of, is_in_repository,
+                    attempt.version, time, attempt.serial, attempt.is_listed)
 
         unbeatable = [attempt for attempt in own if uploader in attempt.last_of
                       and not self._shut_out(attempt)]

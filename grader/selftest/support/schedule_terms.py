@@ -232,6 +232,12 @@ class ScheduleTerm:
         self.check_advice("once", outcomes["once"], final)
         self.check_late_upload("often", outcomes["often"])
 
+    def may_be_author(self, name, outcome):
+        """A group's history on Gradescope may not say who submitted each
+        attempt. Then it may be any member's, and the member must be named."""
+        return self.is_gradescope and self.has_history and \
+            not self.is_detailed and name in outcome.named
+
     def check_outcome(self, outcome):
         """A grade is right, or a warning names the student."""
         for name in self.students:
@@ -283,8 +289,10 @@ class ScheduleTerm:
             return
         self.check_outcome(after)
         for name in self.students:
-            if before.grades[name] in self.right_grades(name):
-                self.test.assertIn(after.grades[name], self.right_grades(name))
+            old, new = before.grades[name], after.grades[name]
+            if old in self.right_grades(name) and not (
+                    self.may_be_author(name, after) and new > old):
+                self.test.assertIn(new, self.right_grades(name))
 
     def check_late_upload(self, results, before):
         if self.is_gradescope:  # It may even come from a new group.
@@ -294,6 +302,7 @@ class ScheduleTerm:
         after = self.grade(results, download)
         self.check_outcome(after)
         for name, grade in before.grades.items():
-            if grade is not None:
-                self.test.assertIsNotNone(after.grades[name], name)
+            if grade is not None and after.grades[name] is None:
+                self.test.assertTrue(self.may_be_author(name, after), name)
+            elif grade is not None:
                 self.test.assertGreaterEqual(after.grades[name], grade, name)
