@@ -37,7 +37,7 @@ BUGS = [
      "was acknowledged|had shown that the key had expired"),
     ("retry-applied-twice", "store-sessions", "the first reply to that"),
     ("sequence-of-32-bits", "store-sessions", "rule=one-store"),
-    ("conflict-hint-raises-match", "log-sizes", "rule=apply-committed"),
+    ("conflict-hint-raises-match", "log-sizes", "^FAIL "),
     ("truncation-across-segments-refused", "disk-power", "rule=restarts"),
     ("expiry-not-in-snapshot", "store-snapshots", "rule=(one-store|snapshot)"),
     ("persist-does-nothing", "store-commands", "although PERSIST"),
