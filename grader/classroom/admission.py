@@ -87,9 +87,13 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
     gradable = {name: entry.as_of(name)
                 for entry in sorted(entries, key=lambda entry: entry.when)
                 for name in entry.partners}
-    for name, row in rows.items():
-        if is_whole_class or name in gradable:
-            row.meta[pending.GONE] = True
+    for name in [name for name in rows if is_whole_class or name in gradable]:
+        # Of an interrupted download, only what was graded is left.
+        rows[name] = _stored(results, name)
+        if rows[name].meta:
+            rows[name].meta[pending.GONE] = True
+        else:
+            del rows[name]
     for entry in entries:
         gradable[entry.student] = entry
         rows[entry.student] = Graded(

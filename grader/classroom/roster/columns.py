@@ -105,13 +105,17 @@ def find(sheet: Sheet, chosen: Mapping[str, str]
     if FIRST in roles and LAST not in roles and NAME in roles and \
             known[roles.index(NAME)] in ("name", "naam", "navn", "namn"):
         roles[roles.index(NAME)] = LAST  # German "Name" next to "Vorname"
+    is_by_attempt = any(len(set(cells[at])) < len(cells[at])
+                        for at, heading in enumerate(known)
+                        if _ROLE.get(heading) == ID)
     for at, heading in enumerate(known):
+        is_version = heading in VERSIONS and is_by_attempt
         is_second_name = roles[at] == NAME and NAME in roles[:at]
         is_shared = roles[at] == ID and heading not in _ROLE and \
             len(set(cells[at])) < len(cells[at])
         is_of_date = heading == "time" and "date" in known and \
             chosen.get("date") != SUBMITTED
-        if is_second_name or is_shared or is_of_date or heading in VERSIONS:
+        if is_second_name or is_shared or is_of_date or is_version:
             roles[at] = ""
     roles = [chosen.get(heading, role) for heading, role in zip(known, roles)]
     _check_times(sheet, headings, roles, cells)

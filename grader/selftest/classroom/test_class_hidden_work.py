@@ -9,7 +9,9 @@ import random
 import re
 import shutil
 import zipfile
+from unittest import mock
 
+from classroom import cli
 from classroom.common.trouble import Trouble
 from classroom.intake import gradescope
 from intake_class import COURSE
@@ -92,6 +94,14 @@ class Gradescope(Class):
                              "warning: ann: .* earlier work may exist")
             self.assertEqual(self.finals(), ["4", "4"])
 
+    def test_an_interrupted_download_leaves_no_saved_attempt(self):
+        with mock.patch.object(cli, "_grade_all",
+                               side_effect=KeyboardInterrupt):
+            self.export("d", (4, 1, "ann bob"), status=130)
+        self.assertIn("earlier work may exist",
+                      self.export("e", (9, 9, "bob ann")))
+        self.assertEqual(self.finals(), ["0", "0"])
+
     def test_saved_files_that_were_deleted_are_missing(self):
         self.export("d", (4, 1, "bob"))
         self.export("e", (6, 2, "bob"))
@@ -130,6 +140,12 @@ class Numbered(Class):
         self.assertNotIn("time is unknown",
                          self.do("--report rpc-results --roster u.csv", None))
         self.assertEqual(self.finals(), ["8"])
+
+    def test_a_submissions_id_may_identify_its_directory(self):
+        self.code("d/501/a.c", 10)
+        self.write("t.csv", "submission_id,submitted\n501,2026-10-02\n")
+        self.do("d --lab rpc --roster t.csv")
+        self.assertEqual(self.finals(), ["9"])
 
     def test_a_first_version_hides_nothing(self):
         self.write("t.csv", "id,submitted\nb@x.edu,2026-10-09\n")
