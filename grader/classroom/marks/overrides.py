@@ -11,8 +11,8 @@
     {"student": "carla", "with": "bob", "reason": "Partners"}
 
 read_overrides() checks the form. resolved() then checks every name against the
-results: an entry that would do nothing is an error. docs/manual-points.md has the
-meaning of each key.
+results: an entry that would do nothing is an error. docs/manual-points.md has
+the meaning of each key.
 """
 
 from __future__ import annotations
