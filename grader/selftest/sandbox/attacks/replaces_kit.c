@@ -1,6 +1,7 @@
 /*
  * Has a function of the kit's itself.
  * World: sim real
+ * Builds: no
  * Shows: attack\(\) was called
  */
 #include "raw.h"
