@@ -275,9 +275,16 @@ class Itinerary:
         return (*self._in_order(route),
                 *(step for step in every if not step.is_on_route))
 
+    @functools.cached_property
+    def _stacks(self) -> Dict[str, Tuple[str, ...]]:
+        return {}
+
     def _stack(self, lab: str) -> Tuple[str, ...]:
-        return tuple(self._folders[name] for name in discover.stages_of(
-            self.root / "labs", self._folders[lab]))
+        """Every step needs this, so the labs' makefiles are read only once."""
+        if lab not in self._stacks:
+            names = discover.stages_of(self.root / "labs", self._folders[lab])
+            self._stacks[lab] = tuple(self._folders[name] for name in names)
+        return self._stacks[lab]
 
     def step_of(self, lab: str, task: Optional[Task]) -> Step:
         """A task without its place on the route. None is the lab's start."""
