@@ -11,7 +11,7 @@ import unittest
 import step_mutants
 from authoring import c_edits
 from paths import ROOT
-from task_cuts import Tasks
+from task_cuts import reference_tasks
 
 SLOW = 10
 # The first await_store_sync after a restart writes, so it can fail.
@@ -52,7 +52,7 @@ class FirstRoundSafety(unittest.TestCase):
                 ("5-kv", "read-before-the-no-op",
                  "kv/get_at_new_leader", "one-store")):
             with self.subTest(name):
-                cuts = Tasks(ROOT / "solution" / lab)
+                cuts = reference_tasks(lab)
                 [mistake] = [one for one in step_mutants.of_lab(cuts)
                              if one.name == name]
                 files = mistake.planted_in(cuts, mistake.step)
@@ -61,7 +61,7 @@ class FirstRoundSafety(unittest.TestCase):
                                 dirs_exist_ok=True)
 
     def test_a_node_may_exit_if_its_first_write_fails(self):
-        cuts = Tasks(ROOT / "solution/4-persistence")
+        cuts = reference_tasks("4-persistence")
         files = c_edits.apply(cuts.after("2c"), WRITES_AFTER_RESTART)
         self.assertEqual(
             self.result(cuts, files, "persistence/unreadable_log"), (True, ""))

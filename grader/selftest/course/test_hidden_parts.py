@@ -9,7 +9,7 @@ import unittest
 
 from conclave.course import deadline_steps, discover, official, tasks
 from paths import ROOT
-from task_cuts import Tasks
+from task_cuts import reference_tasks
 
 SLOW = 10
 HIDDEN = ROOT / "solution" / "hidden"
@@ -21,7 +21,7 @@ class HiddenParts(unittest.TestCase):
             work = pathlib.Path(directory)
             for one in ROOT.glob("solution/[1-5]-*"):
                 shutil.copytree(one, work / one.name)
-            cut = Tasks(ROOT / "solution" / lab.folder).after(task)
+            cut = reference_tasks(lab.folder).after(task)
             for name, text in cut.items():
                 (work / lab.folder / name).write_text(text, encoding="utf-8")
             return subprocess.run(

@@ -2,7 +2,6 @@
 "Next:" agrees with `make learn`. A model replaces the grader."""
 
 import configparser
-import functools
 import random
 import re
 import shutil
@@ -24,7 +23,7 @@ from generated_courses import FOLDERS, labels, plan_of
 from packing import _assigned_steps, assignments, compare
 from packing import course as packing_course
 from paths import ROOT
-from task_cuts import Tasks
+from task_cuts import reference_tasks
 from test_learn_session import WithLabs, settle
 
 SLOW = 15
@@ -201,16 +200,11 @@ class Readers(WithLoadedLabs):
                                 "(?i)only once|10 to 14|snapshot|session")
 
 
-@functools.lru_cache(maxsize=None)
-def cuts(folder):
-    return Tasks(ROOT / "solution" / folder)
-
-
 class Next(WithLoadedLabs):
     def write(self, steps):
         """Solves each lab up to its last step in `steps`."""
         for folder, step in {step.folder: step for step in steps}.items():
-            self.save(folder, cuts(folder).after(step.task.label))
+            self.save(folder, reference_tasks(folder).after(step.task.label))
 
     def after_grade(self, plan, step):
         itinerary = Itinerary(ROOT, plan)

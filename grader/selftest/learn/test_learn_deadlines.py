@@ -14,7 +14,7 @@ from conclave.learn.progress import Progress
 from full_run import IS_FULL
 from generated_courses import FIRST_ROUND, FOLDERS, Deadline, labels, plan_of
 from paths import ROOT
-from task_cuts import Tasks
+from task_cuts import reference_tasks
 from test_learn_session import WithLabs, settle
 
 SLOW = 10
@@ -100,7 +100,7 @@ class SixWeeks(WithLabs):
             self.addCleanup(patch.stop)
 
     def finish(self, lab):
-        cuts, label = Tasks(ROOT / "solution" / FOLDERS[lab]), FIRST_ROUND[lab]
+        cuts, label = reference_tasks(FOLDERS[lab]), FIRST_ROUND[lab]
         self.save(FOLDERS[lab], cuts.after(label))
         self.passing.update(
             task.id for task in cuts.tasks[:cuts.labels.index(label) + 1])

@@ -20,7 +20,7 @@ from conclave.learn.progress import Progress
 from conclave.learn.session import Session
 from conclave.learn.waiting import without_waiting
 from paths import ROOT
-from task_cuts import Tasks
+from task_cuts import reference_tasks
 
 SLOW = 35
 LAB = "2-election"
@@ -61,7 +61,7 @@ class WithLabs(unittest.TestCase):
 class Verdicts(WithLabs):
     def test_progress_follows_the_code_through_any_history(self):
         """Edits, bugs, restarts and a lost or damaged cache, in any order."""
-        cuts, rng = Tasks(ROOT / "solution" / LAB), random.Random(1)
+        cuts, rng = reference_tasks(LAB), random.Random(1)
         ids, session, held_back = [one.id for one in cuts.tasks], None, 0
         for _ in range(80):
             written = rng.randint(1, 8)
@@ -95,7 +95,7 @@ class Verdicts(WithLabs):
     def test_each_step_is_invited_with_and_without_the_cache(self):
         for path in ROOT.glob("labs/*/tasks.ini"):
             folder, passing = path.parent.name, set()
-            cuts = Tasks(ROOT / "solution" / folder)
+            cuts = reference_tasks(folder)
             running = self.start(folder)
             for step in running.progress.of_lab(running.step):
                 shutil.rmtree(self.top / "build", ignore_errors=True)
@@ -121,7 +121,7 @@ class Verdicts(WithLabs):
 
     def test_code_that_was_written_ahead_shows_its_failure(self):
         for folder in "7-register", "11-transactions":
-            cuts = Tasks(ROOT / "solution" / folder)
+            cuts = reference_tasks(folder)
             self.save(folder, cuts.after(cuts.labels[-1]))
             ids = [one.id for one in cuts.tasks]
             for failing in {"register/3b", "register/3c", "transactions/7b",
@@ -133,7 +133,7 @@ class Verdicts(WithLabs):
                 self.assertRegex(notices.status(session)[0].text, "^Not yet")
 
     def test_a_step_opens_on_its_task_until_a_save_or_a_check(self):
-        self.save(LAB, Tasks(ROOT / "solution" / LAB).after("1"))
+        self.save(LAB, reference_tasks(LAB).after("1"))
         pane = window.Window()
         pane.width = 100
         for ask in Session.saved, Session.explain:
@@ -149,7 +149,7 @@ class Verdicts(WithLabs):
 
     def test_an_edit_of_one_later_function_starts_no_step(self):
         folder = "3-replication"
-        files = Tasks(ROOT / "solution" / folder).after("8e")
+        files = reference_tasks(folder).after("8e")
         files["progress.c"] = re.sub(r"(struct sent progress_send\([^{]*\{)",
                                      r"\1 (void)0;", files["progress.c"])
         self.save(folder, files)
@@ -160,7 +160,7 @@ class Verdicts(WithLabs):
                          ["replication/10c"])
 
     def test_a_skipped_task_is_not_required_even_if_it_was_split(self):
-        self.save(LAB, Tasks(ROOT / "solution" / LAB).after("5a"))
+        self.save(LAB, reference_tasks(LAB).after("5a"))
         (self.labs / ".skipped").write_text("election/4\n")
         session = self.start()
         passing = {f"election/{one}" for one in "123"}
@@ -170,7 +170,7 @@ class Verdicts(WithLabs):
         self.assertTrue(settle(session, {*passing, "election/5a"}))
 
     def test_a_finished_lab_is_announced_at_the_start_of_the_next(self):
-        cuts = Tasks(ROOT / "solution" / LAB)
+        cuts = reference_tasks(LAB)
         for missing in 1, 0:
             self.save(LAB, cuts.after(cuts.labels[-1]), f"// {missing}")
             session = self.start("3-replication")
@@ -179,7 +179,7 @@ class Verdicts(WithLabs):
                              not missing)
 
     def test_a_later_report_of_the_earlier_steps_replaces_a_pass(self):
-        self.save(LAB, Tasks(ROOT / "solution" / LAB).after("3"))
+        self.save(LAB, reference_tasks(LAB).after("3"))
         session = self.start()
         session.go_to(session.progress.of_lab(session.step)[2])
         session.finish(session.job(), Outcome({"election/3": True}))
@@ -237,7 +237,7 @@ class Code(WithLabs):
             return task_page.lines(session, 100)[0].text.startswith("Lesson")
 
         self.assertTrue(has_lesson())
-        self.save("1-rpc", Tasks(ROOT / "solution/1-rpc").sources)
+        self.save("1-rpc", reference_tasks("1-rpc").sources)
         self.assertFalse(has_lesson())
 
     def test_a_type_is_shown_with_its_fields_and_its_contract(self):
@@ -267,7 +267,7 @@ class Code(WithLabs):
                          (["3/6", "99"], []))
 
     def test_only_later_letters_wait(self):
-        cuts, waited = Tasks(ROOT / "solution/3-replication"), {}
+        cuts, waited = reference_tasks("3-replication"), {}
         for at, task in enumerate(cuts.tasks):
             self.save(cuts.lab.name, cuts.before(task.label))
             _, notes = without_waiting(ROOT, self.labs, [
@@ -289,7 +289,7 @@ class Rounds(WithLabs):
         self.addCleanup(patch.stop)
 
     def solve(self, folder, label):
-        cuts = Tasks(ROOT / "solution" / folder)
+        cuts = reference_tasks(folder)
         self.save(folder, cuts.after(label))
         self.touch(folder)
         self.passing.update(

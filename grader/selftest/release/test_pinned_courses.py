@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 from classroom.marks import lab_doubts
 from conclave.course import course_file, discover
@@ -50,6 +51,10 @@ class Pinned(unittest.TestCase):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.path = pathlib.Path(directory.name, "course.ini")
+        # Each pinned course imports the frozen tests again.
+        caching = mock.patch.object(sys, "dont_write_bytecode", False)
+        caching.start()
+        self.addCleanup(caching.stop)
 
     def listed(self, tree, text):
         self.path.write_text(text)

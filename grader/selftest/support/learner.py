@@ -14,7 +14,7 @@ import termios
 
 from paths import ROOT
 from store_client import wait_until
-from task_cuts import Tasks
+from task_cuts import reference_tasks
 
 _SILENCE_S = 300  # Only a test that has already failed waits this long.
 _FORGET = ("BUILD", "FLAVOUR", "MAKE", "PYTHONPATH", "ARGS", "DISPLAY",
@@ -49,7 +49,7 @@ class Workspace:
 
     def solve(self, folder, label, edit=lambda text: text):
         """Saves the reference solution up to a task."""
-        files = Tasks(ROOT / "solution" / folder).after(label)
+        files = reference_tasks(folder).after(label)
         for name, text in files.items():
             self.save(f"labs/{folder}/{name}", edit(text))
 

@@ -118,3 +118,10 @@ class Tasks(Partial):
                 if after.count(name) > before.count(name):
                     added.append(name)
         return list(dict.fromkeys(added))
+
+
+@functools.lru_cache(maxsize=None)
+def reference_tasks(folder: str) -> Tasks:
+    """The tasks of one of the kit's labs. Cutting a lab is slow, so all tests
+    of a process share the result."""
+    return Tasks(ROOT / "solution" / folder)

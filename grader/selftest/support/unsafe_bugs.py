@@ -33,16 +33,11 @@ from conclave.engine.trial import Trial, blank
 from conclave.reports.report import Report
 from paths import ROOT
 from step_mutants import with_diff
-from task_cuts import Tasks
+from task_cuts import Tasks, reference_tasks
 
 Labs = Dict[str, Files]  # by the lab's directory
 CONTROL = "without-a-bug"
 _SEED_BITS = 48  # as official.SecretSeeds derives them
-
-
-@functools.lru_cache(maxsize=None)
-def _cuts_of(folder: str) -> Tasks:
-    return Tasks(ROOT / "solution" / folder)
 
 
 def _last_required(cuts: Tasks) -> str:
@@ -56,7 +51,7 @@ def base_of(folder: str, last: str, submission: Optional[pathlib.Path]
     if submission and (submission / folder).is_dir():
         return {path.name: path.read_text()
                 for path in (submission / folder).glob("*.[ch]")}
-    cuts = _cuts_of(folder)
+    cuts = reference_tasks(folder)
     return cuts.after(last or _last_required(cuts))
 
 
@@ -67,7 +62,7 @@ def with_bug(bug: Bug, base: Labs, unwritten: Sequence[str]) -> Labs:
         raise BadEdit(f"it is harmless without step {bug.harmless_without}")
     folder = pathlib.PurePath(bug.changes[0].path).parts[1]
     try:
-        files = with_diff(bug, _cuts_of(folder), base[folder])
+        files = with_diff(bug, reference_tasks(folder), base[folder])
     except BadEdit:
         if not bug.at_step:
             raise
