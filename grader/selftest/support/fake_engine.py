@@ -64,7 +64,8 @@ def run(args):
         sys.exit("no network namespace")
     for listener in listeners:
         start(forward, listener)
-    env = dict(one.split("=") for one in values(args, "--env") if "=" in one)
+    env = dict(one.split("=", 1) for one in values(args, "--env")
+               if "=" in one)
     return subprocess.call(args[args.index("make"):],
                            cwd=values(args, "--workdir")[0],
                            env={**os.environ, **env})
