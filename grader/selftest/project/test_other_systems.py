@@ -125,7 +125,9 @@ class Container(Scratch):
             (home / name).touch()
         text = ('[course]\r\nSecret = ~/key # private\r\ntests="more tests"\n'
                 "roster = ../people.csv\n# hidden = ../unrelated\n"
+                "partners = ../teams.csv\n"
                 f"[lab 1]\n[lab 2]\nresults = {home}/marks\n")
+        (home / "teams.csv").write_text("name,team\nada,1\nbob,1\n")
         for encoding, args, env in (
                 ("utf-8", [], {"CONCLAVE_COURSE": str(course)}),
                 ("utf-16", ["COURSE=~/my course/fall.ini"], {})):
@@ -137,7 +139,8 @@ class Container(Scratch):
             self.assertCountEqual(values(run, "--volume"), [
                 f"{ROOT}:{ROOT}", f"{home}/key:/tmp/key:ro",
                 *(f"{path}:{path}:ro" for path
-                  in (course, plan.tests, plan.roster.resolve())),
+                  in (course, plan.tests, plan.roster.resolve(),
+                      home / "teams.csv")),
                 *(f"{lab.results}:{lab.results}"
                   for lab in plan.labs.values())])
 
