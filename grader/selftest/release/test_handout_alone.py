@@ -17,7 +17,7 @@ import zipfile
 
 from paths import ROOT
 
-SLOW = 55
+SLOW = 45
 
 from conclave.course import discover
 from packing import (archive, autograders, files,
