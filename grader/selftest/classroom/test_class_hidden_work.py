@@ -14,6 +14,8 @@ from unittest import mock
 from classroom import cli
 from classroom.common.trouble import Trouble
 from classroom.intake import gradescope
+from classroom.results import history
+from classroom.results.store import Graded
 from intake_class import COURSE
 from test_class_teams import Class
 
@@ -140,6 +142,18 @@ class Numbered(Class):
         self.assertNotIn("time is unknown",
                          self.do("--report rpc-results --roster u.csv", None))
         self.assertEqual(self.finals(), ["8"])
+
+    def test_an_ungraded_upload_replaces_only_its_own_record(self):
+        graded = history.Record("hash", "", "b_1.c", False, ["2026-10-01"])
+        records = {"b": [graded]}
+        for name, day in ("b_2.c", 7), ("b_3.c", 8), ("b_3.c", 9):
+            meta = dict(upload="", submission=name, version=2, serial=0)
+            history.note_ungraded(records, Graded("b", pathlib.Path(), meta),
+                                  f"2026-10-0{day}")
+        self.assertEqual(
+            [(record.submission, *record.times) for record in records["b"]],
+            [("b_3.c", "2026-10-09"), ("b_2.c", "2026-10-07"),
+             ("b_1.c", "2026-10-01")])
 
     def test_a_submissions_id_may_identify_its_directory(self):
         self.code("d/501/a.c", 10)

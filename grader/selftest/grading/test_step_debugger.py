@@ -354,6 +354,13 @@ class Openings(InBrowser):
                          "down" in self.text("#cluster"))
         self.assertEqual(access.low_contrast(self.browser, "timeline.paint"),
                          [])
+        # This run takes no snapshot, so the recording is given one.
+        self.browser.run(
+            "for (const step of RUN.steps) step.after.push("
+            "['raft', 1, 'follower', '4', -1, 3, 3, 2, [[1, 3, '4']]])")
+        self.press("[")
+        self.assertIn("Log: a snapshot up to entry 2; entry 3 of term 4.",
+                      access.spoken(self.browser))
         self.check_random_use()
         self.assertEqual(access.axe_violations(self.browser, "#cluster"), [])
 
