@@ -358,7 +358,7 @@ class Openings(InBrowser):
         self.browser.run(
             "for (const step of RUN.steps) step.after.push("
             "['raft', 1, 'follower', '4', -1, 3, 3, 2, [[1, 3, '4']]])")
-        self.press("[")
+        self.press("2")  # Opening a panel draws the cluster again.
         self.assertIn("Log: a snapshot up to entry 2; entry 3 of term 4.",
                       access.spoken(self.browser))
         self.check_random_use()
