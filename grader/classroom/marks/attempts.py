@@ -25,13 +25,13 @@ from ..results import history, store
 from ..results.sources import Sources
 from ..results.store import Graded
 from ..roster import identity, people
-from . import (attempt_notices, known_attempts, lateness, partners, repeats,
-               selection)
-from .known_attempts import has_result, is_gone
+from . import (_attempt_notices, _known_attempts, _selection, lateness,
+               partners, repeats)
+from ._known_attempts import has_result, is_gone
 from .lateness import Late
 from .partners import Team, submitter
 from .repeats import is_checked as is_checked  # noqa: F401 - moved
-from .selection import Choice
+from ._selection import Choice
 
 OTHER_ATTEMPT = ("with these times and deadlines, another attempt or commit "
                  "counts; run the grading command again")
@@ -63,7 +63,7 @@ class Attempts:
         self._sources: Optional[Sources] = None
         self._selection = self._select()
 
-    def _select(self) -> selection.Selection:
+    def _select(self) -> _selection.Selection:
         late = self._late
 
         @functools.cache
@@ -75,18 +75,19 @@ class Attempts:
         for name, upload in self._uploads.items():
             time = lateness.last_submitted(upload, late)
             if time and is_plain_clone(upload.meta):
-                limits[name] = selection.CommitLimit(
+                limits[name] = _selection.CommitLimit(
                     lateness.commit_limit(upload, time, late),
                     "extended deadline" if lateness.follows_extension(
                         upload, late) else "submission time")
         enrolled = {name for name, row in self._rows.items()
                     if not row.meta.get("dropped")}
-        return selection.select(
-            known_attempts.collect(self._results, list(self._uploads.values()),
-                                   self._authors, self._history, late),
+        return _selection.select(
+            _known_attempts.collect(
+                self._results, list(self._uploads.values()), self._authors,
+                self._history, late),
             map(_as_facts, self._teams),
-            selection.Policy(enrolled, is_too_late,
-                             late.due if late else None, limits))
+            _selection.Policy(enrolled, is_too_late,
+                              late.due if late else None, limits))
 
     def _records(self, name: str) -> List[history.Record]:
         return self._history.get(name, [])
@@ -209,7 +210,7 @@ class Attempts:
                 needs_time=choice.untimed == attempt,
                 is_platforms_team=not team.is_listed
                 and "has_history" in upload.meta,
-                team_reason=attempt_notices.team_reason(
+                team_reason=_attempt_notices.team_reason(
                     choice, row.meta.get("with_name", "")))
             has_own_time = self._late is None or (
                 row.student in self._late.submitted
@@ -225,7 +226,7 @@ class Attempts:
         missing = choice.missing
         if missing:
             for text in self._sources.unless_reviewed(
-                    attempt_notices.missing_files(missing), "missing-files",
+                    _attempt_notices.missing_files(missing), "missing-files",
                     missing.home, missing.name, missing.when):
                 return text
         if result:
@@ -235,18 +236,18 @@ class Attempts:
 
     def _warnings(self, rows: Sequence[Graded], choice: Choice) -> List[str]:
         found = [
-            *attempt_notices.about_deadlines(
+            *_attempt_notices.about_deadlines(
                 [self._rows[name] for name in choice.shut_out]),
-            *attempt_notices.about_rivals(choice, self._rows.__getitem__,
-                                          self._result_of)]
+            *_attempt_notices.about_rivals(choice, self._rows.__getitem__,
+                                           self._result_of)]
         rows = [row for row in rows if not row.meta.get("dropped")]
         upload = self._result_of(choice.winner.attempt)
         if rows and upload and not choice.missing:
             is_complete = all(
-                known_attempts.shows_history(self._uploads[attempt.home])
+                _known_attempts.shows_history(self._uploads[attempt.home])
                 for attempt in choice.too_late)
-            found += attempt_notices.about_history(rows, choice, is_complete)
-            found += attempt_notices.about_first_time(rows, choice, upload)
+            found += _attempt_notices.about_history(rows, choice, is_complete)
+            found += _attempt_notices.about_first_time(rows, choice, upload)
         return found
 
     def in_use(self, own: Sequence[Graded]) -> List[Graded]:
@@ -281,7 +282,7 @@ class Attempts:
         history.write(self._results, self._history)
 
 
-def _as_facts(team: Team) -> selection.Team:
+def _as_facts(team: Team) -> _selection.Team:
     """Results of kits up to 1.12 prefer the first member's upload, as those
     kits did, until a regrade."""
     named = [row for row in team.uploads if row.student not in team.overruled]
@@ -291,7 +292,7 @@ def _as_facts(team: Team) -> selection.Team:
                        key=lambda row: bool(row.meta.get("refused")))[:1]
     elif not team.overruled:
         named = []
-    return selection.Team(
+    return _selection.Team(
         tuple(row.student for row in team.members), tuple(team.uploaders),
         team.is_listed, tuple(row.student for row in named),
         bool(team.overruled))

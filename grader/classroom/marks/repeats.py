@@ -20,8 +20,8 @@ from ..results.store import Graded
 from ..roster import identity, people
 from . import lateness
 from .lateness import Late
-from .selection import EARLIEST as EARLIEST  # noqa: F401 - moved
-from .selection import moment
+from ._selection import EARLIEST as EARLIEST  # noqa: F401 - moved
+from ._selection import moment
 
 
 def last_time(upload: Graded, late: Optional[Late]) -> str:

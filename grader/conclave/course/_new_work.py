@@ -7,7 +7,7 @@ has such a test. So does a step whose only such tests are randomized, because
 any small bug fails those. scoring.py applies the result.
 
 The file RECORD, next to a lab's tests, says at which steps the reference
-solution still fails each test. authoring/model_failures.py generates it:
+solution still fails each test. authoring/_model_failures.py generates it:
 
     pipelines 1a-8e 9b
 """

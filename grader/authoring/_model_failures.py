@@ -1,6 +1,6 @@
 """Records at which steps the reference solution still fails each public test.
 
-conclave/course/new_work.py reads the record. A step's solution runs in the
+conclave/course/_new_work.py reads the record. A step's solution runs in the
 simulator, on the complete earlier labs.
 
 Running every test at every step takes too long. A test runs 1, 3, 9 and 27
@@ -23,7 +23,7 @@ from typing import (Callable, Collection, Dict, Iterator, List, Sequence,
                     Set)
 
 from conclave.common.failure import GraderError
-from conclave.course import (chapters, deadline_steps, new_work, step_points,
+from conclave.course import (_new_work, chapters, deadline_steps, step_points,
                              tasks)
 from conclave.course.discover import Course
 from conclave.course.spec import SIM, Test
@@ -143,11 +143,11 @@ def update(root: pathlib.Path, courses: Sequence[Course],
     their lines, if they have one. Every test runs at the steps `always`."""
     course = courses[-1]
     directory = root / "labs" / course.lab.folder
-    path = new_work.path_of(root, course.lab.folder)
+    path = _new_work.path_of(root, course.lab.folder)
     steps = deadline_steps.required(directory)
     labels = {*always, *_chapter_ends(directory)}
     probes = [at for at, step in enumerate(steps) if step.label in labels]
-    old = new_work.read(path, directory) if only else {}
+    old = _new_work.read(path, directory) if only else {}
     record: Dict[str, Set[str]] = {}
     with solutions(root, courses) as solution:
         def fails(name: str, at: int) -> bool:

@@ -15,7 +15,7 @@ from ..common.notice import notice
 from ..intake.attempt import COMMIT, SAVED, TAG, Attempt
 from ..results.store import Graded
 from ..roster.identity import label
-from .selection import Choice, Why
+from ._selection import Choice, Why
 
 
 def _labels(rows: Sequence[Graded]) -> str:
