@@ -60,6 +60,15 @@ def below(directory: str) -> Iterator[str]:
             yield from below(path)
 
 
+def notes(copies: Sequence[str]) -> List[str]:
+    """Kept for scripts, like new_notes(). Commands report from an account."""
+    return [f"Ignoring copies: {', '.join(copies)}."] if copies else []
+
+
+def new_notes(root: pathlib.Path, build: str) -> List[str]:
+    return notes(find(root))
+
+
 def for_make(copies: Sequence[str]) -> str:
     """Patterns for filter-out. The Makefile rejects names with spaces."""
     return " ".join(f"{name} {name}/%" for name in copies if " " not in name)

@@ -64,7 +64,7 @@ def write(out: pathlib.Path, inputs: Inputs,
            in pending.with_pending(checks, summary.read_all(checks))
            if one.student in current]
     teams, warnings = everyone(checks, own, inputs, labs)
-    rows, chosen = Attempts(checks, own, teams, None).rows()
+    rows, chosen = Attempts(checks, teams, None, own).rows()
     rows = [one for one in rows if not one.meta.get("dropped")]
     found = closing.write_steps(
         out, inputs.plan.name, [(one, _status(one)) for one in rows],

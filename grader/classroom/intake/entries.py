@@ -250,6 +250,16 @@ def _latest(paths: Sequence[pathlib.Path]) -> Entry:
     return entry_of(*_uploads({path: said_by_name(path) or Said("") for path in paths})[-1])
 
 
+def paths_at(entry: Entry, when: Optional[str]) -> List[pathlib.Path]:
+    """The files of the attempt with this time in the same download. Kept for scripts."""
+    if when == entry.when:
+        return list(entry.paths)
+    for attempt in entry.offered:
+        if attempt.kind == FILES and attempt.when == when:
+            return [entry.paths[0].with_name(name) for name in attempt.id.split("/")]
+    return []
+
+
 def _is_receipt(path: pathlib.Path) -> bool:
     """Whether a platform wrote a file itself, about what was handed in."""
     said = said_by_name(path)

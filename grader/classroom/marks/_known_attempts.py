@@ -175,7 +175,7 @@ def _with_result(upload: Graded, attempt: Attempt) -> Attempt:
         return attempt
     attempt = attempt._replace(has_work=not (
         upload.meta.get("refused") or deadlines.has_no_work(upload)))
-    return attempt._replace(digests=repeats.digests(upload)) \
+    return attempt._replace(digests=tuple(sorted(repeats.digests(upload)))) \
         if _was_selected(upload, attempt) else attempt
 
 
@@ -193,7 +193,7 @@ def _left_behind(upload: Graded, attempts: Sequence[Attempt],
         if is_last_graded or _was_selected(upload, attempt):
             attempt = _with_result(upload, attempt._replace(
                 kind=SAVED, id=upload.meta["sha256"],
-                digests=repeats.digests(upload)))
+                digests=tuple(sorted(repeats.digests(upload)))))
         elif attempt.kind != SAVED:
             attempt = attempt._replace(kind=MISSING, id="")
         if attempt.last_of and not attempt.when and recorded:

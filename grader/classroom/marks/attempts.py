@@ -1,6 +1,6 @@
 """Connects the selection of attempts with a results directory.
 
-    attempts = Attempts(results, own, teams, late)
+    attempts = Attempts(results, teams, late, own)
     attempts.to_grade()          before grading: the files for each directory
     attempts.hold_back(sources)  in a report: who must be pending
     attempts.rows()              each student, with the result that counts
@@ -40,10 +40,12 @@ OTHER_ATTEMPT = ("with these times and deadlines, another attempt or commit "
 class Attempts:
     """The attempts of one lab."""
 
-    def __init__(self, results: pathlib.Path, own: Sequence[Graded],
-                 teams: Sequence[Team], late: Optional[Late]):
+    def __init__(self, results: pathlib.Path, teams: Sequence[Team],
+                 late: Optional[Late], own: Optional[Sequence[Graded]] = None):
         """`own` has a row for each directory of results. The rows in `teams`
         also have the names and times of the input files."""
+        if own is None:
+            own = [upload for team in teams for upload in team.uploads]
         self._results, self._teams, self._late = results, teams, late
         self._history = history.read(results)
         self._rows = {row.student: row for row in partners.members(teams)}
@@ -98,9 +100,9 @@ class Attempts:
 
     # Before grading
 
-    def note_download(self, names: Sequence[str]) -> None:
-        """Call this before the uploads with these names are graded."""
-        for name in names:
+    def note_download(self, students: Sequence[str]) -> None:
+        """Call this before these students or groups are graded."""
+        for name in students:
             repeats.note(self._uploads[name], self._records(name), self._late)
         history.write(self._results, self._history)
         self._selection = self._select()
@@ -118,6 +120,10 @@ class Attempts:
                 found[name] = self._location(attempt, uploader)
                 placed.add(attempt)
         return found
+
+    def counting(self, student: str) -> Optional[Attempt]:
+        """to_grade() for one directory. Kept for scripts."""
+        return self.to_grade([student]).get(student)
 
     def _location(self, attempt: Attempt, student: str) -> Optional[Attempt]:
         """The part of an attempt that the student's meta.json stores."""

@@ -8,20 +8,25 @@ first, and a correction if --report does. A time in late.json is always final.
 
 from __future__ import annotations
 
-from typing import Iterator, Optional, Sequence, Tuple
+import datetime
+from typing import Iterator, NamedTuple, Optional, Sequence, Set
 
 from conclave.common import times
 
-from ..intake.attempt import is_plain_clone
+from ..intake.attempt import from_json, graded_in, is_plain_clone
 from ..results import store
 from ..results.history import Record
 from ..results.sources import Sources
 from ..results.store import Graded
 from ..roster import identity, people
-from . import lateness
+from . import _selection, lateness
 from .lateness import Late
 from ._selection import EARLIEST as EARLIEST  # noqa: F401 - moved
-from ._selection import moment
+
+
+def moment(when: Optional[str], late: Optional[Late]) -> datetime.datetime:
+    """For ordering uploads. One without a time comes first."""
+    return _selection.moment(when, late.due if late else None)
 
 
 def last_time(upload: Graded, late: Optional[Late]) -> str:
@@ -29,12 +34,12 @@ def last_time(upload: Graded, late: Optional[Late]) -> str:
     return time.isoformat() if time else ""
 
 
-def digests(upload: Graded) -> Tuple[str, ...]:
+def digests(upload: Graded) -> Set[str]:
     """Uploads have the same files if they share a digest. Kits up to 1.12
     stored no "content"."""
     meta = upload.meta
-    return tuple(filter(None, (meta.get("sha256"),
-                               meta.get("content") or meta.get("work"))))
+    return {meta.get("sha256") or "",
+            meta.get("content") or meta.get("work") or ""} - {""}
 
 
 def source_of(upload: Graded, late: Optional[Late]) -> str:
@@ -54,9 +59,9 @@ def note(upload: Graded, records: Sequence[Record], late: Optional[Late]
     if has_ids or not records or not records[-1].times:
         return
     record, source = records[-1], source_of(upload, late)
-    when, due = record.times[-1], late.due if late else None
+    when = record.times[-1]
     if when and record.source in (None, source) and source != store.LATE \
-            and moment(when, due) < moment(last_time(upload, late), due):
+            and moment(when, late) < moment(last_time(upload, late), late):
         record.repeats[when] = source
 
 
@@ -99,3 +104,41 @@ def mismatch(upload: Graded, records: Sequence[Record], late: Optional[Late],
     if not why and is_moodle:
         note(upload, own, late)  # The staff did not enter it.
     return why
+
+
+# Kit 1.13's names, for scripts. Grading uses _known_attempts.py.
+
+class Seen(NamedTuple):
+    """One upload of some files."""
+
+    digests: Set[str]
+    when: str  # ISO; "" if Canvas says only that it was on time
+    is_stored: bool = False  # The time is from an earlier command's inputs.
+
+
+def seen(upload: Graded, records: Sequence[Record], late: Optional[Late]
+         ) -> Iterator[Seen]:
+    """The uploads of one student or group whose files and time are known."""
+    meta, last = upload.meta, last_time(upload, late)
+    is_canvas = identity.platform_of(upload) == people.CANVAS
+    attempt = graded_in(meta)
+    when = attempt.when if attempt and attempt.when is not None else last
+    if when or is_canvas and not meta.get("late"):
+        yield Seen(digests(upload), when)
+    if source_of(upload, late) == store.LATE:
+        return
+    contents = meta.get("earlier_contents", {})
+    for earlier in map(from_json, meta.get("offered", ())):
+        if earlier.when and earlier.when in contents:
+            yield Seen({contents[earlier.when]}, earlier.when)
+    names = meta.get("submission") or ", ".join(meta.get("group_paths", ()))
+    for old in records:
+        whens = list(noted(upload, old, late))
+        if (old.work, old.submission) != (meta.get("sha256"), names):
+            if is_canvas and not old.is_late and "" in old.times:
+                whens.append("")
+            # A table may have had the last time before the last download.
+            whens += [when for when in old.times
+                      if when not in ("", last)][-1:]
+        for when in whens:
+            yield Seen({old.work, old.content}, when, is_stored=True)

@@ -48,7 +48,7 @@ class Term:
         labs = list(marks.full_marks(own))
         teams, warnings = everyone(results, own, inputs, labs)
         late = self.policy(results, inputs, teams, labs, warnings)
-        submitted = attempts.Attempts(results, own, teams, late)
+        submitted = attempts.Attempts(results, teams, late, own)
         submitted.hold_back(inputs.sources)
         rows, chosen = submitted.rows()
         directory = identity.Directory(rows)
@@ -104,7 +104,7 @@ class Term:
         inputs = self.inputs(results)
         teams, _ = everyone(results, own, inputs, labs)
         late = self.policy(results, inputs, teams, labs, [])
-        submitted = attempts.Attempts(results, own, teams, late)
+        submitted = attempts.Attempts(results, teams, late, own)
         if late and late.earlier:  # Its slip days may select another attempt.
             submitted.hold_back(inputs.sources)
         rows, _ = submitted.rows()
@@ -157,8 +157,8 @@ def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
     """For submissions that need not be graded yet. Trouble."""
     teams, _ = everyone(inputs.results, own, inputs, labs)
     term = Term(inputs.plan, inputs.table_format)
-    return attempts.Attempts(inputs.results, own, teams, term.policy(
-        inputs.results, inputs, teams, labs, []))
+    return attempts.Attempts(inputs.results, teams, term.policy(
+        inputs.results, inputs, teams, labs, []), own)
 
 
 def _locate(inputs: Inputs, name: str) -> pathlib.Path:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from typing import List, Sequence
+from typing import List, Optional, Sequence
 
 from .sources import Sources
 
@@ -60,10 +60,10 @@ def first_that_fit(found: Sequence[Message], most: int, name: str
     return lines
 
 
-def errors(text: str, sources: Sources) -> List[str]:
+def errors(text: str, sources: Optional[Sources] = None) -> List[str]:
     """The first errors. Later ones often follow from them."""
     found = messages(text, "error")
-    if found:
+    if found and sources:
         found = _with_cause(found, sources)
     return first_that_fit(found, MAX_ERROR_ROWS, "error")
 

@@ -71,6 +71,11 @@ class Calls:
         self._contents: Dict[File, bytes] = {}
         self.forbidden: List[str] = []     # one line about each barred call
 
+    @property
+    def notes(self) -> List[str]:
+        """The remarks as sentences. Kept for scripts."""
+        return [f"{stage}/{file}{text}" for (stage, _), (file, text) in self.remarks.items()]
+
     def forget(self, stage: str, names: Iterable[str]) -> None:
         """These are told of as missing."""
         for name in names:
@@ -133,7 +138,7 @@ class Calls:
         (self._lenient if one in self._declared else self._declared).add(one)
         return True
 
-    def bar(self, stage: str, file: str, text: str, directory: str) -> bool:
+    def bar(self, stage: str, file: str, text: str, directory: str = "") -> bool:
         """Turns a call that was refused into one that ends the node; whether
         that is new. text: "calls usleep(): it stops the whole node".
         `directory` is the user's path of the stage."""
@@ -146,7 +151,7 @@ class Calls:
         names[found["name"]] = found["why"].replace('"', "'") + more
         self._declared.add((stage, file))
         call = f"{self._line_of((stage, file), found['name'])} {text}{more}"
-        self.forbidden.append(f"{directory}/{file}{call}")
+        self.forbidden.append(f"{directory or stage}/{file}{call}")
         self.remarks[stage, found["name"]] = (
             file, f"{call}. The node stops if it reaches this call")
         return True

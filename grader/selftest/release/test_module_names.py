@@ -1,17 +1,23 @@
 """Scripts can import every public name that the grader's modules had in the
 last two releases, and their classes keep their fields and methods. A name that
-has no equivalent any more is listed in docs/upgrading.md."""
+has no equivalent any more is listed in docs/upgrading.md. The last release's
+functions and methods still accept the same arguments."""
 
 import ast
 import importlib
+import inspect
 import pathlib
+import tempfile
 import unittest
 
 import api
-from classroom.marks import partners
+from classroom.intake import entries
+from classroom.marks import partners, repeats
+from classroom.marks.attempts import Attempts
 from classroom.results.store import Graded
 from conclave.course import course_file, deadline_steps, discover
 from conclave.course.itinerary import Itinerary
+from conclave.submissions.salvage import Salvage
 from paths import ROOT
 from previous_kit import WITH_COURSE_FILES, released_tree
 
@@ -49,6 +55,26 @@ def lost_names(module_name, old_text):
                         if member not in members)
 
 
+def changed_calls(owner, old_body):
+    """The functions whose parameters were renamed, reordered or removed, or
+    that require a new one."""
+    for node in old_body:
+        name = getattr(node, "name", "_")
+        if name[0] == "_" and name != "__init__":
+            continue
+        today = getattr(owner, name, None)
+        today = getattr(today, "__func__", today)  # a class method
+        if isinstance(node, ast.ClassDef):
+            yield from changed_calls(today, node.body)
+        elif inspect.isfunction(today):
+            names = [argument.arg for argument in node.args.args]
+            spec = inspect.getfullargspec(inspect.unwrap(today))
+            required = len(spec.args) - len(spec.defaults or ())
+            if spec.args[:len(names)] != names or \
+                    required > len(names) - len(node.args.defaults):
+                yield f"{owner.__name__}.{name}"
+
+
 def changed_modules(tree):
     """The name and the old text of each public module that has changed."""
     for package in PACKAGES:
@@ -83,6 +109,58 @@ class ModuleNames(unittest.TestCase):
             [prefix + name for name in ("A", "gone", "Lab.size", "Lab.grow")])
         self.assertEqual(list(lost_names("conclave.absent", "A = 1")),
                          ["conclave.absent.A"])
+
+    def test_the_last_releases_calls_are_still_valid(self):
+        *_, commit = WITH_COURSE_FILES.values()
+        changed = []
+        for name, text in changed_modules(released_tree(commit)):
+            changed += changed_calls(importlib.import_module(name),
+                                     ast.parse(text).body)
+        self.assertEqual(changed, [])
+
+    def test_only_a_new_optional_parameter_keeps_a_call_valid(self):
+        class Today:
+            def call(self, a, b=1):
+                pass
+
+        for old, is_valid in (("a", True), ("a, b", True), ("", False),
+                              ("a=1", False), ("b, a", False),
+                              ("a, b, c", False)):
+            body = ast.parse(f"def call(self, {old}): pass").body
+            self.assertEqual(list(changed_calls(Today, body)),
+                             [] if is_valid else ["Today.call"], old)
+
+    def test_scripts_of_kit_1_13_can_read_what_a_build_left_out(self):
+        salvage, output = Salvage(ROOT), "rpc.c:1:1: error: expected ';'\n"
+        salvage.learn(output, {("1-rpc", "rpc.c")},
+                      {"1-rpc": ROOT / "labs/1-rpc"})
+        self.assertEqual(salvage.errors(["1-rpc"]), output)
+        self.assertEqual(salvage.errors(["2-election"]), "")
+        self.assertRegex(salvage.told(), f"^{output}1-rpc/rpc.c was left out")
+
+    def test_scripts_of_kit_1_13_can_find_attempts(self):
+        top = tempfile.TemporaryDirectory()
+        self.addCleanup(top.cleanup)
+        paths = [pathlib.Path(top.name,
+                              f"Lab_ada_attempt_2026-10-0{day}-12-00-00_a.c")
+                 for day in (1, 2)]
+        for path in paths:
+            path.touch()
+        entry = entries.entry_of(paths[1])
+        first, last = entry.offered[0].when, entry.when
+        self.assertEqual(
+            [entries.paths_at(entry, when) for when in (first, last, "")],
+            [paths[:1], paths[1:], []])
+        row = Graded("ada", pathlib.Path(top.name), {
+            "when": last, "sha256": "new", "earlier_contents": {first: "old"},
+            "offered": [attempt.as_json() for attempt in entry.offered]})
+        self.assertEqual(
+            [seen[:2] for seen in repeats.seen(row, [], None)],
+            [({"new"}, last), ({"old"}, first)])
+        team = partners.Team([row], [row], uploaders=["ada"])
+        attempts = Attempts(row.folder, [team], None)
+        self.assertIsNone(attempts.counting("ada"))
+        self.assertEqual(attempts.to_grade(["ada"]), {"ada": None})
 
     def test_a_lab_knows_its_last_step_as_in_kit_1_12(self):
         plan = course_file.read(ROOT / "docs/courses/6-weeks.ini", ROOT)
