@@ -136,8 +136,9 @@ static bool may_lead_to(const struct values *values,
     case STEP_DEL:
         return !is_there || before->value == VALUE_NONE;
     case STEP_CAS:
+        /* A failed CAS may need the write that has passed its version. */
         if (step->seen_number == 0)
-            return before->is_known && before->version == version;
+            return before->version <= version && version < state->version;
         return state->version <= version &&
                (!is_there || before->value == VALUE_NONE || before->is_known ||
                 before->holes != VALUE_NONE);

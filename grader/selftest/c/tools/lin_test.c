@@ -49,6 +49,7 @@ static const struct family families[] = {
     {"joined keys, versions", "0134677", 6, 2, MGETS, 0.5},
     {"one key, most replies lost", "013346788", 6, 1, NOTHING, 0.6},
     {"two keys at once, most replies lost", "033466", 6, 2, MULTIS, 0.6},
+    {"competing compare-and-sets", "0037777", 7, 1, NOTHING, 0.3},
 };
 
 /* ---- histories ------------------------------------------------------------*/
