@@ -76,8 +76,7 @@ class Pages(unittest.TestCase):
                              labels(lab)[:end], keys)
             begun = {part for label in labels(lab)[:end]
                      for part in generated.parts(lab)[label]}
-            prose = re.sub(r"(?s)```.*?```|\n> [^\n]*|### Step.*?(?=\n##)",
-                           "", page)
+            prose = re.sub(r"(?s)\n> [^\n]*|### Step.*?(?=\n##)", "", page)
             self.assertLessEqual(
                 set(re.findall(r"[Pp]art\s([A-D])\b(?! is not)", prose)),
                 begun, keys)
