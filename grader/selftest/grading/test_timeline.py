@@ -295,6 +295,11 @@ class Drawn(unittest.TestCase):
         self.assertEqual(access.low_contrast(self.browser, "timeline.paint"), [])
         self.assertEqual(access.axe_violations(self.browser), [])
 
+    def test_a_crowded_chart_keeps_its_contrast(self):
+        self.dump(timeline.page(make_scene(1500), result()))
+        self.browser.run("document.getElementById('fit').click()")
+        self.assertEqual(access.low_contrast(self.browser, "timeline.paint"), [])
+
     def test_an_arrow_gives_an_entry_its_own_term(self):
         scene = make_scene(0)
         method = Method.APPEND_ENTRIES

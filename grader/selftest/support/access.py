@@ -61,7 +61,8 @@ _SVG_PAIRS = "(() => {" + _COLORS + """
   }
   return pairs;
 })()"""
-# Each text that a script paints, on the commonest color behind it.
+# Each text that a script paints, on the commonest color behind it, and each
+# kind of arrow.
 _CANVAS_PAIRS = "((paint) => {" + _COLORS + """
   const pairs = [], prototype = CanvasRenderingContext2D.prototype;
   const fillText = prototype.fillText;
@@ -83,8 +84,17 @@ _CANVAS_PAIRS = "((paint) => {" + _COLORS + """
       contrast([[behind, 1]], [this.fillStyle, this.globalAlpha]), 4.5]);
     fillText.call(this, text, x, y);
   };
+  const stroke = prototype.stroke;
+  const lane = getComputedStyle(document.body)
+    .getPropertyValue("--lane-other");
+  prototype.stroke = function (...paths) {
+    if (paths.length) pairs.push([`arrows in ${this.strokeStyle}`,
+      contrast([[lane, 1]], [this.strokeStyle, this.globalAlpha]), 3]);
+    stroke.apply(this, paths);
+  };
   paint();
   prototype.fillText = fillText;
+  prototype.stroke = stroke;
   return pairs;
 })"""
 # The chart labels a message in the color of its type, and has bars for roles.

@@ -95,7 +95,7 @@ function paintArrows(ctx) {
         look = new Strokes(colour[paint],
           (isOn ? 2.6 : isReply ? 1 : 1.5) * thin,
           isDashed ? [4, 3] : ending === "open" ? [1, 3] : [],
-          isOn ? 1 : isMany ? 0.45 : 0.85);
+          isOn ? 1 : 0.85);
         looks.set(key, look);
       }
       look.line(x1, y1, x2, y2);

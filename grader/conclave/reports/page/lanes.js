@@ -144,11 +144,9 @@ function paintBars(ctx) {
         const isThin = one.role !== "leader" && one.role !== "candidate";
         const inset = isThin ? 4 : 0;
         ctx.fillStyle = colour[one.role] || colour.line; /* a spare */
-        ctx.globalAlpha = node.is_seat ? 0.45 : 1;
         ctx.fillRect(x1, y + inset, width, BAR_H - 2 * inset);
         if (one.role === "candidate")
           hatch(ctx, x1, y, width, BAR_H, colour["on-role"], 9);
-        ctx.globalAlpha = 1;
       }
       boxes.push([x1, y, width, BAR_H,
         { what: "role", node, stretch: one, time: one.from, end: one.to }]);
