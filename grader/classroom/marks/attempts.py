@@ -30,7 +30,6 @@ from . import (_attempt_notices, _known_attempts, _selection, lateness,
 from ._known_attempts import has_result, is_gone
 from .lateness import Late
 from .partners import Team, submitter
-from .repeats import is_checked as is_checked  # noqa: F401 - moved
 from ._selection import Choice
 
 OTHER_ATTEMPT = ("with these times and deadlines, another attempt or commit "
@@ -305,6 +304,10 @@ def _as_facts(team: Team) -> _selection.Team:
 
 
 # Kit 1.13's functions, for scripts. `one` is from Attempts.rows().
+
+def is_checked(one: Graded) -> bool:
+    return repeats.is_checked(one)
+
 
 def explanation(one: Graded, late: Optional[Late]) -> str:
     return str(one.meta.get("reason") or "")

@@ -74,7 +74,8 @@ class Calls:
     @property
     def notes(self) -> List[str]:
         """The remarks as sentences. Kept for scripts."""
-        return [f"{stage}/{file}{text}" for (stage, _), (file, text) in self.remarks.items()]
+        return [f"{stage}/{file}{text}"
+                for (stage, _), (file, text) in self.remarks.items()]
 
     def forget(self, stage: str, names: Iterable[str]) -> None:
         """These are told of as missing."""
@@ -138,7 +139,8 @@ class Calls:
         (self._lenient if one in self._declared else self._declared).add(one)
         return True
 
-    def bar(self, stage: str, file: str, text: str, directory: str = "") -> bool:
+    def bar(self, stage: str, file: str, text: str, directory: str = ""
+            ) -> bool:
         """Turns a call that was refused into one that ends the node; whether
         that is new. text: "calls usleep(): it stops the whole node".
         `directory` is the user's path of the stage."""
