@@ -9,7 +9,7 @@ from __future__ import annotations
 import enum
 import re
 import textwrap
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Collection, Dict, Iterable, List, Sequence, Tuple
 
 MAX_NOTES = 40
@@ -38,6 +38,8 @@ class Entry:
     # Until it is fixed, the verdict is not about the user's code.
     is_needed: bool = False
     output: str = ""  # the compiler's errors, if they explain the entry
+    # For a copy: the functions that it implements and its original does not.
+    work: Tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -64,6 +66,15 @@ class Account:
         is_broken = any(entry.lab in labs for entry in self.needed)
         entries = [entry for entry in self.entries if entry.lab in labs
                    or is_broken and entry.use is Use.REPLACED_BY_ORIGINAL]
+        return Account(tuple(entries), self.log)
+
+    def without_need_for(self, functions: Collection[str]) -> Account:
+        """A copy that adds only these functions is named, but is no error."""
+        entries = []
+        for entry in self.entries:
+            if entry.work and set(entry.work).issubset(functions):
+                entry = replace(entry, is_needed=False)
+            entries.append(entry)
         return Account(tuple(entries), self.log)
 
     @property

@@ -117,7 +117,8 @@ class _Accounting:
             self._of_definitions(file)
         for cause in causes:
             yield replace(entry, reason=cause.reason, remedy=cause.remedy,
-                          is_needed=is_needed or cause.is_needed)
+                          is_needed=is_needed or cause.is_needed,
+                          work=() if is_needed else cause.work)
         if not causes:
             yield self._of_uncompiled(file, replace(entry, is_needed=True),
                                       has_starter or is_used)
@@ -224,13 +225,14 @@ class _Accounting:
         """For an unused file that has the plain name of a used one."""
         used = taken.path(name)
         skeleton = self._salvage.skeleton(entry.lab, name)
-        work = [f"{function}()" for function
-                in unused_work(content, taken.files[name], skeleton)]
-        work += sorted(self._explain_names(content))
+        stubs = unused_work(content, taken.files[name], skeleton)
+        undefined = sorted(self._explain_names(content))
+        work = [f"{function}()" for function in stubs] + undefined
         if work:
             return replace(
                 entry, is_needed=True, remedy=keep_one(entry.path, used),
-                reason=f"{entry.reason}; {used} lacks its code for {work[0]}")
+                reason=f"{entry.reason}; {used} lacks its code for {work[0]}",
+                work=() if undefined else tuple(stubs))
         if taken.unused[entry.path].parent == taken.directory:
             return entry
         return replace(entry, remedy=(

@@ -80,7 +80,7 @@ class Collisions:
                 if work:
                     reason += f", which lacks your code for {work[0]}()"
                 remedy = keep_one(taken.path(name), taken.path(other))
-                return Cause(reason, remedy, is_needed=bool(work))
+                return Cause(reason, remedy, bool(work), tuple(work))
         return None
 
     def _find(self, file: File, symbol: str

@@ -17,10 +17,12 @@ import unittest
 from unittest import mock
 
 import layouts
-from conclave.course import discover, results
+from conclave.course import _later_code, discover, results
 from conclave.course._file_account import Use
 from conclave.course.spec import SIM
-from conclave.submissions.build import Builder
+from conclave.playground.runner import Runner
+from conclave.scenarios.scenario import Scenario
+from conclave.submissions.build import Builder, NotBuilt
 from conclave.submissions.submission import Submission
 from full_run import IS_FULL
 from packing import workspace
@@ -191,3 +193,40 @@ class Layouts(unittest.TestCase):
             self.assertCountEqual(
                 [entry.path for entry in self.build()[0].needed],
                 [f"{layouts.LAB}/{name}" for name in copies])
+
+    def test_a_copy_with_later_work_is_an_error_only_at_that_step(self):
+        solved = (ROOT / "solution/1-rpc/frame.c").read_text()
+        copies = "frame-old.c", "frame (1).c", "old/frame.c"
+        self.addCleanup(shutil.rmtree, self.home / layouts.LAB / "old")
+        with self.compiler("gcc"):
+            student = self.student(1)
+            for name in copies:
+                student.create(name, solved)
+            status, report = self.grade()
+            _, later = self.command("grader/grade", "rpc/1a")
+        self.assertEqual(status, 0, report)
+        self.assertNotIn("error:", report)
+        for name in copies:
+            self.assertIn(f"{name} was left out", " ".join(report.split()))
+            self.assertIn(f"error: {layouts.LAB}/{name} was left out", later)
+
+    def test_a_lab_needs_only_the_first_round_of_earlier_labs(self):
+        election = discover.load_all(ROOT / "labs", ["election"])[-1]
+        later = _later_code.functions(
+            [ROOT / "labs/1-rpc", ROOT / "labs/2-election"], election.tests)
+        self.assertEqual(
+            later & {"await_rpc_call", "await_call_retry", "await_vote"},
+            {"await_call_retry"})
+
+    def test_the_playground_needs_only_the_first_round(self):
+        def build_with_a_solved_copy_of(name):
+            solved = (ROOT / f"solution/1-rpc/{name}.c").read_text()
+            self.student(1).create(f"{name} (1).c", solved)
+            with tempfile.TemporaryDirectory() as run:
+                Runner(self.home, self.home / "labs", pathlib.Path(run)).build(
+                    Scenario("rpc", []))
+
+        with self.compiler("gcc"):
+            build_with_a_solved_copy_of("group")
+            with self.assertRaisesRegex(NotBuilt, "not used as written"):
+                build_with_a_solved_copy_of("frame")
