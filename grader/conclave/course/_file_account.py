@@ -68,11 +68,11 @@ class Account:
                    or is_broken and entry.use is Use.REPLACED_BY_ORIGINAL]
         return Account(tuple(entries), self.log)
 
-    def without_need_for(self, functions: Collection[str]) -> Account:
-        """A copy that adds only these functions is named, but is no error."""
+    def for_functions(self, functions: Collection[str]) -> Account:
+        """A copy that adds none of these functions is only named."""
         entries = []
         for entry in self.entries:
-            if entry.work and set(entry.work).issubset(functions):
+            if entry.work and set(entry.work).isdisjoint(functions):
                 entry = replace(entry, is_needed=False)
             entries.append(entry)
         return Account(tuple(entries), self.log)

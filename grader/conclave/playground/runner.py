@@ -12,7 +12,7 @@ from typing import Dict, List, NamedTuple, Optional, Set, Tuple, Union
 from ..bugs import planted
 from ..command import watch
 from ..common.failure import GraderError
-from ..course import _later_code, discover, kit, raft_rules
+from ..course import discover, kit, raft_rules
 from ..diagnosis.sources import short_path
 from ..engine.single import SingleTest
 from ..engine.trial import run_sim
@@ -92,11 +92,7 @@ class Runner:
                bool(scenario.bug) and scenario.is_changed)
         if key not in self._builds:
             self._builds[key] = self._make(scenario)
-        account = self._builds[key].test.builder.account()
-        if account.needed:
-            account = account.without_need_for(_later_code.of_second_rounds([
-                self.root / "labs" / self.labs[name].folder
-                for name in self.labs[scenario.lab].stages]))
+        account = self._builds[key].test.builder.account().for_functions(())
         errors = account.build_errors(account.compiler_output.splitlines())
         if errors:
             raise NotBuilt("a file was not used as written", "\n".join(errors))

@@ -17,12 +17,12 @@ import unittest
 from unittest import mock
 
 import layouts
-from conclave.course import _later_code, discover, results
+from conclave.course import discover, results
 from conclave.course._file_account import Use
 from conclave.course.spec import SIM
 from conclave.playground.runner import Runner
 from conclave.scenarios.scenario import Scenario
-from conclave.submissions.build import Builder, NotBuilt
+from conclave.submissions.build import Builder
 from conclave.submissions.submission import Submission
 from full_run import IS_FULL
 from packing import workspace
@@ -210,23 +210,14 @@ class Layouts(unittest.TestCase):
             self.assertIn(f"{name} was left out", " ".join(report.split()))
             self.assertIn(f"error: {layouts.LAB}/{name} was left out", later)
 
-    def test_a_lab_needs_only_the_first_round_of_earlier_labs(self):
-        election = discover.load_all(ROOT / "labs", ["election"])[-1]
-        later = _later_code.functions(
-            [ROOT / "labs/1-rpc", ROOT / "labs/2-election"], election.tests)
-        self.assertEqual(
-            later & {"await_rpc_call", "await_call_retry", "await_vote"},
-            {"await_call_retry"})
-
-    def test_the_playground_needs_only_the_first_round(self):
-        def build_with_a_solved_copy_of(name):
-            solved = (ROOT / f"solution/1-rpc/{name}.c").read_text()
-            self.student(1).create(f"{name} (1).c", solved)
-            with tempfile.TemporaryDirectory() as run:
-                Runner(self.home, self.home / "labs", pathlib.Path(run)).build(
-                    Scenario("rpc", []))
-
-        with self.compiler("gcc"):
-            build_with_a_solved_copy_of("group")
-            with self.assertRaisesRegex(NotBuilt, "not used as written"):
-                build_with_a_solved_copy_of("frame")
+    def test_a_copy_with_later_work_stops_no_lab_and_no_scenario(self):
+        solved = (ROOT / "solution/1-rpc/link.c").read_text()
+        with self.compiler("gcc"), tempfile.TemporaryDirectory() as run:
+            self.student(1).create("link (1).c", solved)
+            _, report = self.command("grader/grade", "rpc", "--world", "sim",
+                                     "--fail-fast", "--no-memory-checks")
+            runner = Runner(self.home, self.home / "labs", pathlib.Path(run))
+            self.assertEqual(runner.build(Scenario("rpc", [])).skeletons, [])
+        self.assertIn("link (1).c was left out", report)
+        self.assertIn("FAILED rpc/", report)
+        self.assertNotIn("does not build", report)
