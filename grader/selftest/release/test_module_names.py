@@ -9,12 +9,15 @@ import inspect
 import pathlib
 import tempfile
 import unittest
+from unittest import mock
 
 import api
 from classroom.intake import entries
 from classroom.marks import partners, repeats
 from classroom.marks.attempts import Attempts
-from classroom.results.store import Graded
+from classroom.results.history import Record
+from classroom.results.store import LATE, Graded
+from classroom.roster.people import CANVAS
 from conclave.course import course_file, deadline_steps, discover
 from conclave.course.itinerary import Itinerary
 from conclave.submissions.salvage import Salvage
@@ -161,6 +164,16 @@ class ModuleNames(unittest.TestCase):
         attempts = Attempts(row.folder, [team], None)
         self.assertIsNone(attempts.counting("ada"))
         self.assertEqual(attempts.to_grade(["ada"]), {"ada": None})
+
+    def test_scripts_of_kit_1_13_see_the_times_of_earlier_downloads(self):
+        row = Graded("ada", pathlib.Path("ada"),
+                     {"platform": CANVAS, "late": True, "sha256": "new"})
+        times = ["", "2026-10-01T12:00:00+00:00"]
+        records = [Record("old", "upload", "ada_1_2_a.c", False, times)]
+        self.assertEqual(
+            [seen.when for seen in repeats.seen(row, records, None)], times)
+        with mock.patch.object(repeats, "source_of", return_value=LATE):
+            self.assertEqual(list(repeats.seen(row, records, None)), [])
 
     def test_a_lab_knows_its_last_step_as_in_kit_1_12(self):
         plan = course_file.read(ROOT / "docs/courses/6-weeks.ini", ROOT)
