@@ -19,7 +19,7 @@ from typing import Dict
 from ..common.trouble import Trouble
 from ..results import store
 from . import archives, entries
-from ._gradescope import MAX_METADATA_BYTES, METADATA
+from ._gradescope_yaml import MAX_METADATA_BYTES, METADATA
 from .platforms import by_address
 from .unpack import MAX_ARCHIVE_BYTES
 
