@@ -113,8 +113,8 @@ class _Accounting:
                       Use.REPLACED_BY_STARTER if has_starter else Use.LEFT_OUT,
                       lab=lab)
         is_needed = has_starter or is_used or file in self._salvage.uncompiled
-        causes = self._of_included_c(file) or self._of_unreachable(file) or \
-            self._of_definitions(file)
+        of_includes = self._of_included_c(file) + self._of_unreachable(file)
+        causes = of_includes or self._of_definitions(file)
         for cause in causes:
             yield replace(entry, reason=cause.reason, remedy=cause.remedy,
                           is_needed=is_needed or cause.is_needed,

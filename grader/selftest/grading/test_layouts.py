@@ -152,6 +152,15 @@ class Layouts(unittest.TestCase):
     def test_remedies_with_clang(self):
         self.check_generated("clang", 1)
 
+    def test_two_wrong_includes_of_one_file_are_both_explained(self):
+        with self.compiler("gcc"):
+            student = self.student(1)
+            student.create("util.c", "int util(void) { return 1; }\n")
+            student.create("MyLimits.h", "")
+            student.include("util.c", 1)
+            student.include("mylimits.h")
+            self.assert_true_of_the_files(student, *self.build())
+
     def test_every_command_gives_the_same_explanation(self):
         with self.compiler("gcc"):
             student = self.student(1, layouts.field_in_a_header_of_the_kit)
