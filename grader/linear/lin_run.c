@@ -136,7 +136,7 @@ static bool may_lead_to(const struct values *values,
     case STEP_DEL:
         return !is_there || before->value == VALUE_NONE;
     case STEP_CAS:
-        /* A failed CAS may need the write that has passed its version. */
+        /* The CAS may have failed because this write raised the version. */
         if (step->seen_number == 0)
             return before->version <= version && version < state->version;
         return state->version <= version &&

@@ -69,7 +69,7 @@ class Account:
         return Account(tuple(entries), self.log)
 
     def for_functions(self, functions: Collection[str]) -> Account:
-        """A copy that adds none of these functions is only named."""
+        """A copy that adds none of these functions is a note, not an error."""
         entries = []
         for entry in self.entries:
             if entry.work and set(entry.work).isdisjoint(functions):
