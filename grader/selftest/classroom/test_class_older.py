@@ -279,6 +279,9 @@ class Older(Results):
     def test_kit_1_13(self):
         self.check_term("fa8d7a63")
 
+    def test_kit_1_14(self):
+        self.check_term("86b2c110")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 
