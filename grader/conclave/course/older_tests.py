@@ -8,6 +8,7 @@ from typing import (Dict, Iterable, List, Mapping, Optional, Sequence, Set,
                     Tuple)
 
 from . import kit, releases, step_points
+from ._kit_changes import Change
 from .spec import Lab, Test, kit_order
 
 # What kits said of themselves before each had a number of its own.
@@ -73,7 +74,7 @@ class OlderTests:
                         test.for_kit(number),
                         points=test.points if is_kept else points[test.name],
                         own_labs=test.own_labs
-                        and (is_kept or kit_order(number) >= kit_order("1.4")),
+                        and (is_kept or Change.OWN_LABS_ARE_CHARGED.is_in(number)),
                         needs=tuple(name for name in test.needs
                                     if name not in merged)))
         return older

@@ -5,24 +5,24 @@ from __future__ import annotations
 from typing import Dict, Optional, Sequence
 
 from . import raft_rules
+from ._kit_changes import Change
 from .discover import Course
-from .spec import (ANY_HARM_SINCE, EXPLORATION, SAFETY_SINCE, Lab, Test,
-                   _is_since)
+from .spec import EXPLORATION, Lab, Test
 
-# Rules that only a test can report, and the first kit with such a test.
-_FIRST_KIT = {"restarts": "1.13", "damage-noticed": "1.14"}
+# Rules that only a test can report.
+_NEWER_RULES = {"restarts": Change.RULE_RESTARTS, "damage-noticed": Change.RULE_DAMAGE_NOTICED}
 
 
 def is_in_kit(version: Optional[str]) -> bool:
     """Whether a kit has the deduction. None is this kit."""
-    return _is_since(version, SAFETY_SINCE)
+    return Change.SAFETY_SHARE.is_in(version)
 
 
 def runs_again(test: Test, version: Optional[str]) -> bool:
     """Whether a test that an earlier deadline has paid for can still cause the
     deduction. A randomized test does so only if it violates a safety rule."""
     is_randomized = test.kind == EXPLORATION and not test.hidden
-    return test.safety or is_randomized and _is_since(version, ANY_HARM_SINCE)
+    return test.safety or is_randomized and Change.RANDOMIZED_TESTS_RUN_AGAIN.is_in(version)
 
 
 def percents(courses: Sequence[Course], chosen: Sequence[Course]
@@ -46,7 +46,6 @@ def tests_of(course: Course) -> Sequence[Test]:
 def rules_of(lab: Lab, version: Optional[str] = None) -> Sequence[str]:
     """The ids of the safety rules that hold in a lab, with a kit's tests."""
     shared = raft_rules.safety_rules() if "election" in lab.stages else ()
-    absent = [name for name, first in _FIRST_KIT.items()
-              if not _is_since(version, first)]
+    absent = [name for name, change in _NEWER_RULES.items() if not change.is_in(version)]
     return [*(name for name in shared if name not in (*lab.replaces, *absent)),
             *(rule.name for rule in lab.rules if rule.safety)]

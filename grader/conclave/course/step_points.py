@@ -13,21 +13,22 @@ from dataclasses import replace
 from typing import Optional
 
 from . import tasks
+from ._kit_changes import Change
 from .discover import Course
-from .spec import SIM, STEP_POINTS_SINCE, Test, _is_since
+from .spec import SIM, Test
 
-NEW_WORK_SINCE = "1.14"
+NEW_WORK_SINCE = Change.NEW_WORK.first_kit
 
 
 def is_in_kit(version: Optional[str]) -> bool:
     """Whether a kit has the rule. None is this kit."""
-    return _is_since(version, STEP_POINTS_SINCE)
+    return Change.STEP_POINTS.is_in(version)
 
 
 def pays_for_new_work(version: Optional[str]) -> bool:
     """Whether a kit decides by test what a later deadline pays for. Kit 1.13
     decided by step."""
-    return _is_since(version, NEW_WORK_SINCE)
+    return Change.NEW_WORK.is_in(version)
 
 
 def with_counted_checks(directory: pathlib.Path, course: Course) -> Course:

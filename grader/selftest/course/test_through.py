@@ -294,7 +294,7 @@ class OtherKeys(unittest.TestCase):
                      if f"replication/{test.name}" in known)
         pinned = OlderTests(ROOT, "1.12")
         self.assertEqual(pinned.asked(course.lab, [check]), [])
-        with mock.patch.object(step_points, "STEP_POINTS_SINCE", "1.12"):
+        with mock.patch.object(step_points.Change.STEP_POINTS, "first_kit", "1.12"):
             kept, = pinned.asked(course.lab, [check])
         self.assertEqual(kept.points, 1)
 

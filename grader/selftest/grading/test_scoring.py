@@ -105,7 +105,7 @@ class Rule(unittest.TestCase):
                 return result("a", 1)
 
         for is_new in True, False:
-            trial = mock.Mock(**{"spec.kit_at_least.return_value": is_new,
+            trial = mock.Mock(**{"spec.kit": "1.4" if is_new else "1.3",
                                  "spec.own_labs": False,
                                  "spec.lacks_own_run": ""})
             with mock.patch.object(workers, "_run", run):
