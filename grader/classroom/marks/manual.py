@@ -8,7 +8,7 @@ unless a partner has points in a column that is not personal.
 from __future__ import annotations
 
 import pathlib
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
 from ..common import sheet
@@ -122,12 +122,13 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
     """The points by name and student, and warnings. Columns of one name from
     several files combine, as when graders split a class. Trouble."""
     directory = Directory(students)
+    columns, warnings = _without_unusable_rows(columns, directory)
     entered = [(one, _by_student(one, directory)) for one in columns]
     found: Dict[str, Manual] = {}
     first: Dict[str, Column] = {}
     origins: Dict[Tuple[str, str], Column] = {}
     missing: Dict[str, str] = {}
-    warnings = _separate_totals(entered)
+    warnings += _separate_totals(entered)
     for column, rows in entered:
         other = first.setdefault(column.name.lower(), column)
         name = other.name
@@ -185,6 +186,45 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
         warnings += _share(name, manual, teams.values(), list(tables.values()))
         _share_comments(manual, teams.values())
     return found, warnings
+
+
+def _without_unusable_rows(columns: Sequence[Column], directory: Directory
+                           ) -> Tuple[List[Column], List[str]]:
+    """Leaves out each optional row that names no student, or that contradicts
+    an earlier one. Returns warnings too."""
+    kept, warnings = [], []
+    earlier: Dict[Tuple[str, str], Tuple[str, Dict[str, Any]]] = {}
+    for column in columns:
+        rows = []
+        for row in column.rows:
+            try:
+                if row.get("optional"):
+                    where = f"{column.source}, line {row['line']}"
+                    student = directory.find_row(row["name"], row["ids"],
+                                                 where)
+                    _check_first(column, row, student, earlier)
+                rows.append(row)
+            except Trouble as error:
+                warnings.append(notice(
+                    "unused-row", "{} (the row was not used)", error))
+        is_whole = len(rows) == len(column.rows)
+        kept.append(column if is_whole else replace(column, rows=rows))
+    return kept, list(dict.fromkeys(warnings))
+
+
+def _check_first(column: Column, row: Dict[str, Any], student: str,
+                 earlier: Dict[Tuple[str, str], Tuple[str, Dict[str, Any]]]
+                 ) -> None:
+    """Records a student's deduction. Trouble if there is another one."""
+    if column.most or row["points"] is None:
+        return
+    source, first = earlier.setdefault((column.name.lower(), student),
+                                       (column.source, row))
+    if first is not row and (source == column.source
+                             or first["points"] != row["points"]):
+        raise Trouble(f"{column.source}, line {row['line']}: {row['name']} "
+                      f"already has points for '{column.name}' in {source}, "
+                      f"line {first['line']}")
 
 
 def _keep_comments(column: Column, manual: Manual, directory: Directory
