@@ -21,11 +21,9 @@ from classroom.roster.people import CANVAS
 from conclave.course import course_file, deadline_steps, discover
 from conclave.course.itinerary import Itinerary
 from conclave.submissions.salvage import Salvage
+from constructors import PACKAGES
 from paths import ROOT
 from previous_kit import WITH_COURSE_FILES, released_tree
-
-PACKAGES = ("adapters", "authoring", "basics", "classroom", "conclave",
-            "packing", "updating")
 
 
 def defined(body):
