@@ -43,8 +43,9 @@ _FLAGS = ["-O0", "-gdwarf-4", "-g2", "-w", "-fPIC", "-fno-omit-frame-pointer",
 # Options that only change how code is generated, and the exceptions.
 _DROPPED = re.compile(r"-[OgfmWpM].*|--(coverage|param=.*)|--?save-temps.*")
 _KEPT = re.compile(
-    r"-f((un)?signed-.*|fp-contract=.*|wrapv|short-enums|pack-struct.*|common"
-    r"|.*-extensions|gnu89-inline|permissive|stack-reuse=none)|-pthread")
+    r"-f((un)?signed-.*|fp-contract=.*|wrapv|short-enums|pack-struct.*"
+    r"|(no-)?common|.*-extensions|gnu89-inline|permissive|stack-reuse=none"
+    r"|zero-init-padding-bits=.*)|-pthread|-Wno-error=.*")
 _DROPPED_WITH_VALUE = ("-mllvm", "-Xclang", "--param", "-MT", "-MF")
 
 
