@@ -23,7 +23,7 @@ from ..common.failure import GraderError, not_ours
 from ..course import _kit_account, discover, hand_in_warnings, kit, results
 from ..course._file_account import Account
 from ..course.spec import SIM, Lab
-from . import begun, hunts, older
+from . import _code_warnings, begun, hunts, older
 from .build import Builder, NotBuilt, build_word
 from .stage_files import BadFile, Taken, read_regular
 from .submission import BadSubmission, Submission
@@ -150,6 +150,7 @@ def _check(path: pathlib.Path, labs: List[Lab], started: List[Lab], taken: Dict[
             submission = Submission(unpacked, ROOT, labs, [])
             submission.origin = ROOT / "labs"
             log, problems = _build(builder, submission, labs, started)
+            warnings = _code_warnings.report(builder, taken)
     except (BadSubmission, GraderError, OSError) as error:
         return (Account(tuple(entry for stage in taken.values() for entry in stage.entries)),
                 [f"The archive could not be checked: {error}"])
@@ -157,6 +158,9 @@ def _check(path: pathlib.Path, labs: List[Lab], started: List[Lab], taken: Dict[
     log = (log + account.log).replace(str(unpacked), "labs").strip()
     if log:
         print(log)
+    for line in warnings.lines:
+        print(line)
+    problems += warnings.sentences
     return account, [problem.replace(str(unpacked), "labs") for problem in problems]
 
 

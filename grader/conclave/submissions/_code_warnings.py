@@ -1,0 +1,85 @@
+"""What `make submission` says about code that compiles: the compiler's
+warnings, and the places that are not C11.
+
+The staff may grade with another compiler, which may reject an extension. The
+compiler itself finds the extensions, in a second build with -pedantic-errors.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Dict, Iterator, List, Mapping, NamedTuple, Sequence, Set
+
+from .build import Builder
+from .stage_files import Taken
+
+MAX_LINES = 12  # of each of the two lists
+_DIAGNOSTIC = re.compile(
+    r"^(?P<path>[^\s:][^:\n]*):(?P<position>\d+(?::\d+)?): "
+    r"(?P<level>warning|error): (?P<text>.*?)(?: \[-W[^\]]*\])?$", re.MULTILINE)
+
+
+class Diagnostic(NamedTuple):
+    place: str  # "labs/2-election/election.c:12:5"
+    text: str
+
+
+class Report(NamedTuple):
+    lines: List[str]  # in a compiler's format, which editors can follow
+    sentences: List[str]
+
+
+def report(builder: Builder, taken: Mapping[str, Taken]) -> Report:
+    """For the nodes that `builder` has built. `taken` has the user's own
+    directory of each lab."""
+    warnings = list(_diagnostics("".join(builder.messages), "warning", taken))
+    warned = {warning.place for warning in warnings}
+    extensions = [error for error in _diagnostics(_strict_output(builder), "error", taken)
+                  if error.place not in warned]
+    sentences = []
+    if warnings:
+        sentences.append("The compiler gave the warnings above. They cost no points, "
+                         "but are often bugs.")
+    if extensions:
+        sentences.append('Rewrite the code that is marked "not C11" above. If the staff\'s '
+                         "compiler rejects it, you lose the tests that need its file.")
+    return Report([*_listed(warnings, "warning"), *_listed(extensions, "not C11")], sentences)
+
+
+def _strict_output(builder: Builder) -> str:
+    """Compiles each lab of the submission once more, as strict C11."""
+    output = ""
+    checked: Set[str] = set()
+    for recipe in builder.recipes.values():
+        targets = {f"objects-{copy.name}" for copy in recipe.copies} - checked
+        checked |= targets
+        if targets:
+            output += builder.rebuild(recipe, [*sorted(targets), "MEMCHECK=c11"],
+                                      recipe.out.with_name(f"{recipe.out.name}.c11"), [])[0]
+    return output
+
+
+def _diagnostics(output: str, level: str, taken: Mapping[str, Taken]) -> Iterator[Diagnostic]:
+    for found in _DIAGNOSTIC.finditer(output):
+        if found["level"] != level:
+            continue
+        path = found["path"]
+        directory, _, name = path.rpartition("/")
+        stage = taken.get(directory.rpartition("/")[2])
+        if stage and name in stage.files:
+            path = stage.path(name)
+        yield Diagnostic(f"{path}:{found['position']}", found["text"])
+
+
+def _listed(diagnostics: Sequence[Diagnostic], label: str) -> List[str]:
+    """One line for each text, so that a frequent one does not hide the others."""
+    places: Dict[str, List[str]] = {}
+    for place, text in dict.fromkeys(diagnostics):
+        places.setdefault(text, []).append(place)
+    lines = []
+    for text, (first, *others) in places.items():
+        more = f" (first of {len(others) + 1} places)" if others else ""
+        lines.append(f"{first}: {label}: {text}{more}")
+    if len(lines) > MAX_LINES:
+        lines[MAX_LINES - 1:] = [f"... and {len(lines) - MAX_LINES + 1} more"]
+    return lines
