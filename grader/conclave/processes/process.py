@@ -211,7 +211,10 @@ class Process:
             self._popen.send_signal(number)
             return
         # Its monitor ends when all is gone; it passes no signals on.
-        pid = self._inside if number == signal.SIGKILL else self.inner_pid()
+        # Killing the namespace's init would lose the CPU time (_cpu_time.py).
+        pid = self.inner_pid()
+        if number == signal.SIGKILL:
+            pid = pid or self._inside
         try:
             os.kill(pid or self.pid, number)
         except ProcessLookupError:

@@ -11,7 +11,7 @@ import tempfile
 import time
 import unittest
 
-from conclave.processes import (process, reaper, safe_file, sandbox,
+from conclave.processes import (_cpu_time, process, reaper, safe_file, sandbox,
                                 sandbox_ports, sandbox_probe)
 from conclave.processes.sandbox import NODE, SIM, TOOL, Sandbox
 from conclave.submissions import build
@@ -19,6 +19,9 @@ from paths import ROOT
 
 LIMIT_S = 120
 PYTHON = "/usr/bin/python3"
+WORK_S = 0.2
+WORK = f"import time\nwhile time.process_time() < {WORK_S}: pass\nprint('ready', flush=True)\n"
+WORK_AND_STAY = [PYTHON, "-S", "-c", WORK + "time.sleep(600)"]
 
 
 def confine():
@@ -200,6 +203,36 @@ class Levels(unittest.TestCase):
         one.signal(signal.SIGKILL)
         await asyncio.wait_for(ended.wait(), LIMIT_S)
         return state, one.status
+
+    def test_the_cpu_time_of_a_program_is_counted_however_it_ends(self):
+        def exits(level):
+            with _cpu_time.counted(level) as info_fd:
+                subprocess.run(level.wrap([PYTHON, "-S", "-c", WORK], TOOL, info_fd=info_fd),
+                               pass_fds=[info_fd] if info_fd else [], check=True,
+                               stdout=subprocess.DEVNULL)
+
+        def is_killed(level):
+            # Only bubblewrap also ends a program's children.
+            parent = ["/bin/sh", "-c", '"$@" & wait', "sh"] if level.is_monitored else []
+            with subprocess.Popen(level.wrap([*parent, *WORK_AND_STAY], SIM),
+                                  stdout=subprocess.PIPE) as child:
+                self.assertEqual(child.stdout.readline(), b"ready\n")
+                _cpu_time.kill(child, level)
+
+        async def kill_node(level):
+            info = process.Info() if level.is_monitored else None
+            words = level.wrap(WORK_AND_STAY, NODE, info_fd=info and info.write_fd)
+            node = process.Process("node", words, self.folder, {}, False, lambda _: None,
+                                   process.Log(), level, info)
+            self.assertTrue(await asyncio.wait_for(node.ready, LIMIT_S))
+            node.signal(signal.SIGKILL)
+            await asyncio.wait_for(node.ended, LIMIT_S)
+
+        for level in self.each():
+            for run in exits, is_killed, lambda level: asyncio.run(kill_node(level)):
+                before_s = sum(os.times()[2:4])
+                run(level)
+                self.assertGreater(sum(os.times()[2:4]) - before_s, 0.8 * WORK_S, run)
 
     def test_a_monitor_that_ends_leaves_nobody_to_be_blamed(self):
         """Where the namespace's first process lives a moment longer."""
