@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import pathlib
 import re
+import textwrap
 from typing import Dict, List, Tuple
 
 from conclave.course import deadline_steps, tasks
 from conclave.course.itinerary import Deadline, Itinerary
 from conclave.course.tasks import Task
 
-from . import _second_page
+from . import _overview, _second_page
 from ._second_page import Pages
 from .assignments import literal
 
@@ -19,8 +20,9 @@ _OPENINGS = pathlib.Path(__file__).with_name("openings.md")
 # The headings that belong to the next step, and not to the one above them.
 _NEXT_STEP = re.compile(
     r"^(?:## |### (?:Step|Optional step|Limits|Lesson|Provided)\b)", re.M)
+_PART = re.compile(r"^## Parts? \w(?:(?:, | and )\w)*\b", re.M)
 _PART_POINTS = re.compile(r"^(## .*) \([\d and]+ points?\)$", re.M)
-_QUESTION = re.compile(r"^(\d+)\. .*\n(?:[ \t]+.*\n)*", re.M)
+_QUESTION = re.compile(r"^(\d+)\. (.*\n)((?:\n*[ \t]+.*\n)*)\n*", re.M)
 _ANSWER = re.compile(r"\n## Question (\d+)\n(?:(?!\n## )(?s:.))*")
 
 
@@ -33,10 +35,6 @@ def work(itinerary: Itinerary, deadline: Deadline) -> str:
         f"{len(deadline.steps)} steps ({first.id} to {last.id})"
     hours = itinerary.hours(deadline)
     return f"{text}, an estimated {hours}" if hours else text
-
-
-def question_list(deadline: Deadline) -> str:
-    return ", ".join(map(str, deadline.questions)) or "none"
 
 
 def is_divided(itinerary: Itinerary, lab: str) -> bool:
@@ -83,9 +81,10 @@ def mark_assignment(text: str, itinerary: Itinerary, lab: str) -> Pages:
         return Pages(text)
     for deadline, following in zip(deadlines, deadlines[1:]):
         end = _end_of(text, deadline.steps[-1])
-        text = (f"{text[:end]}## Due on {following.section.due}\n\nThe steps "
-                f"above are due on {deadline.section.due}. The next deadline "
-                f"adds {work(itinerary, following)}.\n\n{text[end:]}")
+        above, below = (_overview.date(itinerary.plan, due.section)
+                        for due in (deadline, following))
+        text = (f"{text[:end]}## Due on {below}\n\nThe steps above are due "
+                f"earlier, on {above}.\n\n{text[end:]}")
     end = _end_of(text, deadlines[-1].steps[-1])
     if "### Step without points:" not in text[end:]:
         return Pages(text)
@@ -98,23 +97,33 @@ def _two_pages(text: str, end: int, questions: str, itinerary: Itinerary,
     title, whole_lab, assigned = _split_opening(text[:end])
     general, steps = _second_page.split_steps(text[end:])
     moved = [step["label"] for step in tasks.STEP_HEADING.finditer(steps)]
-    first, declared = _second_page.split_declared(
-        f"{assigned.rstrip()}\n\n## The end of this lab in your course\n\n"
-        "Your course assigns only the steps above. "
-        f"[A second page]({tasks.SECOND_PAGE}) has the rest of the lab.\n\n"
-        f"{general}", moved)
-    if not steps.startswith("## "):  # The lab ends within a section.
-        steps = f"## The next steps\n\n{steps}"
+    first, declared = _second_page.split_declared(_joined(
+        assigned, general, "## Beyond your course",
+        f"[A second page]({tasks.SECOND_PAGE}) has the steps that your course "
+        "does not assign."), moved)
+    steps = _with_part_heading(steps, assigned)
     exception = ", unless they say so" if itinerary.optional_points(lab) \
         else ""
     return _second_page.with_links(Pages(
-        _joined(title, _first_round_opening(itinerary, lab),
-                _summary(itinerary, lab), first),
+        _joined(title, _first_round_opening(itinerary, lab)
+                or _summary(itinerary, lab), first),
         _joined(f"{title} (not assigned)",
                 "This page continues the [assignment](README.md). You can do "
                 f"and check its steps, but they give no points{exception}. "
                 "The opening below describes the whole lab.", whole_lab,
                 declared, _PART_POINTS.sub(r"\1", steps), questions)))
+
+
+def _with_part_heading(steps: str, above: str) -> str:
+    """Repeats the heading of the part in which the first page ends. The steps
+    would otherwise belong to that page's last part, which may have no steps."""
+    parts = _PART.findall(above)
+    if _PART.match(steps):
+        return steps
+    heading = f"{parts[-1]}, continued" if parts else "## The next steps"
+    if steps.startswith("## "):
+        return f"{heading}: {steps.removeprefix('## ')}" if parts else steps
+    return f"{heading}\n\n{steps}"
 
 
 def _joined(*paragraphs: str) -> str:
@@ -131,9 +140,7 @@ def _split_opening(text: str) -> Tuple[str, str, str]:
 
 def _summary(itinerary: Itinerary, lab: str) -> str:
     titles = literal(tasks.summary(itinerary.assigned(lab)))
-    hours = itinerary.hours(*itinerary.deadlines(lab))
-    return f"Your course assigns {titles}." + \
-        (f" Plan **{hours}**." if hours else "")
+    return f"Your course assigns {titles}."
 
 
 def _first_round_opening(itinerary: Itinerary, lab: str) -> str:
@@ -160,18 +167,26 @@ def _questions(itinerary: Itinerary, lab: str) -> List[int]:
 
 
 def _split_questions(text: str, assigned: List[int]) -> Pages:
-    """The questions keep their numbers, which the model answers use."""
-    others: List[str] = []
+    """The questions keep their numbers, which the model answers use. They
+    become paragraphs, because Markdown would renumber a list with gaps."""
+    section = deadline_steps.QUESTIONS.search(text)
+    others = [_paragraph(question)
+              for question in _QUESTION.finditer(section[0] if section else "")
+              if int(question[1]) not in assigned]
+    if not (section and others):
+        return Pages(text)
+    kept = _QUESTION.sub(
+        lambda found: _paragraph(found) if int(found[1]) in assigned else "",
+        section[0])
+    if not assigned:
+        kept = "## Questions\n\nYour course assigns no written question here."
+    return Pages(_joined(text[:section.start()], kept, text[section.end():]),
+                 _joined("## More questions", *others))
 
-    def question(found: re.Match[str]) -> str:
-        if int(found[1]) in assigned:
-            return found[0]
-        others.append(f"**Question {found[1]}.**{found[0].partition('.')[2]}")
-        return f"{found[1]}. (Not assigned in your course.)\n"
 
-    text = deadline_steps.QUESTIONS.sub(
-        lambda section: _QUESTION.sub(question, section[0]), text)
-    return Pages(text, _joined("## More questions", *others) if others else "")
+def _paragraph(question: re.Match[str]) -> str:
+    number, first_line, rest = question.groups()
+    return f"**Question {number}.** {first_line}{textwrap.dedent(rest)}\n"
 
 
 def mark_answers(text: str, itinerary: Itinerary, lab: str) -> str:

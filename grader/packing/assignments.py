@@ -20,12 +20,15 @@ _PART_TABLE = re.compile(
     r"^(\| Part \| Points \| Subject \|\n\|[-|]+\n)((?:\|.*\n)+)", re.M)
 _TOTAL = re.compile(r"\b(Its|(?:lab|elective)\s+is\s+worth)\s+(\d+)\s+points")
 _SAFETY = re.compile(r"^\n\*\*Safety:\*\* \d+%(?:[^<\n].*\n)+", re.M)
+_KEYS = re.compile(r"(?P<start>\sIts\stests\sset\sthese\s\[keys\]\S*:)"
+                   r"(?P<keys>(?:,?\s`\w+`)+)\.")
 _SPECIAL = re.compile(r"[\\`*_\[\]<>|~{}]|&(?=#?\w+;)|(?<!\S)#")
 # Code comes first, because it may contain what looks like a comment.
 _COMMENT = re.compile(r"""
     (?P<code>^[ ]*(?P<fence>```+|~~~+)[^`\n]*\n(?s:.*?)^[ ]*(?P=fence)
     | \\. | (?<!`)(?P<ticks>`+)(?!`)(?:.|\n(?!\s*\n))+?(?<!`)(?P=ticks)(?!`))
     | ^[ \t]*<!--(?:(?!-->)(?s:.))*-->[ \t\r]*\n
+    | [ ]<!--(?:(?!-->).)*-->(?=[ ]\|)
     | <!--(?s:.*?)-->
     | ^\[(?://|comment)\]:[ ]*(?:\#|<>).*\n?
     | (?P<unclosed><!--)""", re.MULTILINE | re.VERBOSE)
@@ -74,24 +77,64 @@ def with_points_in_headings(text: str, points: Dict[str, int]) -> str:
     return _PART_HEADING.sub(heading, text)
 
 
-def _with_further_tests(text: str, points: Dict[str, int]) -> str:
-    """Adds a section after the steps for the points of the parts that have no
-    heading, so that the headings add up to the maximum."""
+def _with_missing_parts(text: str, original: Course, graded: Course) -> str:
+    """Gives each part with points a heading, after the steps if it has none,
+    so that the headings add up to the tests' maximum."""
     shown = {part_named(label) for _, labels in _PART_HEADING.findall(text)
              for label in labels.split(" and ")}
-    rest = {part: number for part, number in points.items()
-            if number and part not in shown}
     steps = [step for step in tasks.STEP_HEADING.finditer(text)
              if not step["optional"]]
-    if not (shown and rest and steps):
+    if not (shown and steps):
         return text
     end = f"{text}\n## ".index("\n## ", steps[-1].end())
-    total = sum(rest.values())
-    parts = ", ".join(f"{part}: {number}" for part, number in rest.items())
-    return (f"{text[:end]}\n## Further tests ({total} "
-            f"{'point' if total == 1 else 'points'})\n\nThese tests need no "
-            "work besides the steps above. The grader lists their points by "
-            f"part ({parts}).\n{text[end:]}")
+    sections = [_part_without_steps(part, original, graded)
+                for part, number in graded.points().items()
+                if number and part not in shown]
+    return "".join([text[:end], *sections, text[end:]])
+
+
+def _part_without_steps(part: str, original: Course, graded: Course) -> str:
+    number = graded.points()[part]
+    points = "1 point" if number == 1 else f"{number} points"
+    if part == HIDDEN_PART:
+        return (f"\n## Hidden tests ({points})\n\nOnly official grading runs "
+                "these tests. They need no work besides the steps above.\n")
+    if part not in original.lab.parts:
+        heading = f"Your course's own tests, part `{part}`"
+        reason = "Your course adds these tests:"
+    else:
+        heading = f"Part {part}: More tests of your code"
+        reason = "This part has no step of its own. It checks the steps above:"
+    titles = [f"- {literal(test.title)}\n" for test in graded.tests
+              if test.part == part and test.points]
+    return f"\n## {heading} ({points})\n\n{reason}\n\n{''.join(titles)}"
+
+
+def _with_graded_keys(text: str, graded: Course) -> str:
+    """Lists only the configuration keys that the graded tests set."""
+    used = {key for test in graded.tests for key in test.config}
+
+    def sentence(found: re.Match[str]) -> str:
+        listed = re.findall(r"`(\w+)`", found["keys"])
+        if used.issuperset(listed):
+            return found[0]
+        kept = ", ".join(f"`{key}`" for key in listed if key in used)
+        return kept and f"{found['start']}\n{textwrap.fill(kept, 88)}."
+
+    return _KEYS.sub(sentence, text)
+
+
+def _with_question_points(text: str, graded: Course, number: int) -> str:
+    """Adds the written questions to the table of parts and to the total of a
+    page from with_official_points()."""
+    if not number:
+        return text
+    tests = Maximum.of(graded)
+    total = tests._replace(total=tests.total + number)
+    row = f"| Questions | {number} | your written answers |\n"
+    text = _PART_TABLE.sub(lambda table: table[0] + row, text)
+    return text.replace(f"is worth {tests.text('points')}",
+                        f"is worth {total.text('points')}")
 
 
 def safety_paragraph(course: Course) -> str:
@@ -148,5 +191,7 @@ def with_official_points(text: str, original: Course, graded: Course) -> str:
             return found[0]
         return f"{found[1]} {Maximum.of(graded).text('points')}"
 
-    text = _with_further_tests(with_points_in_headings(text, points), points)
+    text = _with_missing_parts(with_points_in_headings(text, points), original,
+                               graded)
+    text = _with_graded_keys(text, graded)
     return _TOTAL.sub(total, _PART_TABLE.sub(table, text))

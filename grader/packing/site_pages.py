@@ -18,6 +18,7 @@ from conclave.course import course_file, guidance, kit, tasks
 from .archive import Entry
 
 HOME = "README.md"
+_ANSWER_FORM = "answers.md"  # Its own title would suggest model answers.
 _FIRST_TOUR = "![A first election](docs/images/tour-first-election.svg)"
 _COPIED = (".svg", ".png", ".jpg", ".jpeg", ".gif", ".pdf", ".html", ".gz")
 _LANGUAGES = {".h": "c", ".c": "c", ".py": "python", ".js": "javascript",
@@ -81,7 +82,7 @@ class Book:
             return text.partition("\n## ")[0] + "".join(
                 f"\n\n## {task.title}{self._help(path.parent, task)}"
                 for task in tasks.of_lab(path.parent))
-        if path.suffix == ".md":
+        if path.suffix == ".md" and path.name != _ANSWER_FORM:
             return text
         fence = "```" + max(re.findall("`*", text), key=len)
         return (f"# `{name}`\n\n{fence}{_LANGUAGES.get(path.suffix, 'text')}\n"

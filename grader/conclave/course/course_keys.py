@@ -17,8 +17,8 @@ from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple, Union
 
 from .key_types import (DATES, GRADE, GUIDANCE_LEVELS, NAMES, NUMBER, PATH,
                         PERCENT, POINTS, SOLUTIONS, SWITCH, SWITCH_OR_PATH,
-                        TEAMS, TEXT, TITLE, WHOLE_PERCENT, Partners, Type,
-                        choice)
+                        TEAMS, TEXT, TITLE, WHOLE_NUMBER, WHOLE_PERCENT,
+                        Partners, Type, choice)
 from .spec import SAFETY_PERCENT
 
 
@@ -85,6 +85,10 @@ class SharedKeys:
         "scale")
     missing: Optional[str] = key(
         GRADE, None, STAFF, "The grade to post for no submission")
+    question_points: Optional[int] = key(
+        WHOLE_NUMBER, None, STAFF,
+        "The points for a deadline's [written questions]"
+        "(manual-points.md#written-questions); `0` if you do not grade them")
 
 
 @dataclass(frozen=True)

@@ -21,6 +21,9 @@ from .tasks import Task
 
 _READING_HOURS = 2  # what the assignments allow for a lab's reading
 QUESTIONS = re.compile(r"^## Questions\n((?:(?!## ).*\n?)*)", re.MULTILINE)
+# A package that omits some questions has paragraphs instead of a list.
+_QUESTION_NUMBER = re.compile(r"^(?:\*\*Question )?(\d+)\.(?:\*\*)? ",
+                              re.MULTILINE)
 
 
 def required(directory: pathlib.Path) -> List[Task]:
@@ -114,7 +117,7 @@ def all_questions(directory: pathlib.Path) -> List[int]:
     readme = tasks.newest(directory / "README.md")
     text = readme.read_text("utf-8", "replace") if readme.is_file() else ""
     found = QUESTIONS.search(text)
-    numbers = re.findall(r"(?m)^(\d+)\. ", found[1] if found else "")
+    numbers = _QUESTION_NUMBER.findall(found[1] if found else "")
     return [int(number) for number in numbers]
 
 

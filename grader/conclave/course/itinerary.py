@@ -34,6 +34,7 @@ from .tasks import Task
 
 # The other electives use only what the store uses of lab 1.
 _USE_THE_REST_OF_RPC = ("register", "failover", "sharding", "transactions")
+_QUESTION_POINTS = 20  # for all of a lab's written questions
 
 
 @dataclass(frozen=True)
@@ -190,7 +191,8 @@ class Itinerary:
         found: List[Deadline] = []
         start = 0
         for section in self.plan.sections_of(lab) or \
-                [Assignment(name=lab, title=lab)]:
+                [Assignment(name=lab, title=lab,
+                            question_points=self.plan.question_points)]:
             with syllabus.naming_errors(self.plan, section):
                 last = deadline_steps.last_step(directory, section)
             own = [task for task in self._checked(lab, section.title)
@@ -230,6 +232,17 @@ class Itinerary:
             self.directory(lab), self.graded[lab].lab.hours,
             sum(len(deadline.steps) for deadline in deadlines),
             has_reading=deadlines[0].is_first)
+
+    def question_points(self, deadline: Deadline) -> int:
+        """The points that a deadline's written questions add to its tests'."""
+        if not deadline.questions:
+            return 0
+        if deadline.section.question_points is not None:
+            return deadline.section.question_points
+        every = deadline_steps.all_questions(
+            self.directory(deadline.section.name))
+        return math.ceil(_QUESTION_POINTS * len(deadline.questions)
+                         / max(len(every), len(deadline.questions)))
 
     def lab_hours(self, lab: str) -> str:
         """An estimate such as "8-12" for the assigned steps."""

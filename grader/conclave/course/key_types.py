@@ -86,6 +86,12 @@ def _whole_percent(text: str, _: Context) -> int:
     return int(bare)
 
 
+def _whole_number(text: str, _: Context) -> int:
+    if not re.fullmatch(r"[0-9]{1,6}", text):
+        raise ValueError(f"expected a whole number such as 20, not '{text}'")
+    return int(text)
+
+
 def _grade(text: str, _: Context) -> str:
     if not re.fullmatch(r"[0-9]+([.,][0-9]+)?|EX", text):
         raise ValueError(f"expected a number or Canvas's EX, not '{text}'")
@@ -166,6 +172,7 @@ SWITCH_OR_PATH = Type(
 NUMBER = Type(_number, _decimal)
 PERCENT = Type(lambda text, context: _number(text.rstrip("% "), context),
                _decimal)
+WHOLE_NUMBER = Type(_whole_number)
 WHOLE_PERCENT = Type(_whole_percent)
 GRADE = Type(_grade)
 NAMES = Type(lambda text, _: tuple(text.replace(",", " ").split()), " ".join)

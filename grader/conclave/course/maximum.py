@@ -42,6 +42,6 @@ def note(root: pathlib.Path, labs: Sequence[str]) -> str:
              if lab in labs]
     if not any(most.hidden for _, most in found):
         return ""
-    return "The official maximum is " + ", ".join(
+    return "The tests' official maximum is " + ", ".join(
         f"{most.text('points')} for {lab}" for lab, most in found) + \
         ". Only official grading runs the hidden tests."

@@ -185,7 +185,7 @@ class Planning(WithDeadlines):
                                   self.courses[-1]).content.decode()
         for text in (page, course.due(plan, whole),
                      "".join(course.describe(itinerary))):
-            self.assertRegex(text, "(?s)A.*2025-03-01.*B.*2025-03-10")
+            self.assertRegex(text, "(?s)A.*March 1, 2025.*B.*March 10, 2025")
 
     def test_students_and_staff_see_each_deadlines_late_policy(self):
         plan = self.course(f"[lab election.a]\n{FIRST}free_days = 3\n"
@@ -196,11 +196,11 @@ class Planning(WithDeadlines):
         itinerary = course.itinerary_of(ROOT, plan, self.courses, hidden=False)
         page = course.with_notice(Entry(b"# Lab\n"), itinerary,
                                   self.courses[-1]).content.decode()
-        self.assertRegex(page, "03-01.*10%.*: 3, of which you may use 2.*\n"
-                               ".*03-10.* Late work gets no points")
+        self.assertRegex(page, "(?s)March 1,.*10%.*3 free.*may use 2 here"
+                               ".*March 10,.* Late work gets no points")
         self.assertRegex(
             "".join(course.describe(itinerary)),
-            "03-01.*most_free_days 2.*03-10.*closed_after_days 0")
+            "March 1,.*most_free_days 2.*March 10,.*closed_after_days 0")
         self.assertEqual(doubts.about_course(plan), [])
 
     def test_a_deadline_without_a_penalty_takes_no_slip_days(self):

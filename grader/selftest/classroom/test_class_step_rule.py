@@ -74,10 +74,14 @@ class StepRule(Results):
         self.write("students/ada/answers/1-rpc.md", "Because\n")
         table = self.folder / "answers/points.csv"
         self.write("course.ini", "[lab rpc]\nthrough = rpc/0e\n")
-        self.assertIn("no question is assigned", self.report())
+        self.assertIn("no question gives points", self.report())
         self.assertFalse(table.exists())
         self.said()  # The deadline adds two of seven questions.
         self.assertIn("Questions (6)", table.read_text())
+        table.unlink()
+        self.write("course.ini", "[course]\nquestion_points = 9\n[lab rpc]\n")
+        self.report()
+        self.assertIn("Questions (9)", table.read_text())
 
 
 class NewWork(Results):

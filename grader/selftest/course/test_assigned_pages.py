@@ -64,9 +64,40 @@ class Pages(unittest.TestCase):
         for lab, keys, _, pages in self.packed:
             page = pages["README.md"]
             headings = re.findall(r"(?m)^## .*\((.*) points?\)$", page)
-            self.assertEqual(
-                sum(map(int, re.findall(r"\d+", " ".join(headings)))),
-                int(re.search(r"maximum is (\d+)", page)[1]), keys)
+            written = re.findall(r"(\d+) for written", page)
+            table = re.findall(r"(?m)^\| [\w-]+ \| (\d+) \| ", page)
+            total = int(re.search(r"\| Points \| (\d+)", page)[1])
+            self.assertEqual(sum(map(int, re.findall(
+                r"\d+", " ".join(headings + written)))), total, keys)
+            self.assertEqual(sum(map(int, table)), total, keys)
+            self.assertIn(f"is worth {total} points", page)
+
+    def test_every_part_with_points_has_a_heading(self):
+        for lab, keys, itinerary, pages in self.packed:
+            for part, points in itinerary.graded[lab].points().items():
+                name = {"warmup": "Warm-up", "hidden": "Hidden"}.get(
+                    part, rf"Parts? (\w and )?{part}")
+                if points:
+                    self.assertRegex(pages["README.md"], rf"\n## {name}\b", keys)
+
+    def test_the_assigned_questions_keep_their_numbers(self):
+        for lab, keys, itinerary, pages in self.packed:
+            section = pages["README.md"].partition("\n## Questions\n")[2]
+            listed = re.findall(r"(?m)^(\d+)\. ", section)
+            named = re.findall(r"(?m)^\*\*Question (\d+)\.", section)
+            self.assertEqual(tuple(map(int, listed + named)),
+                             itinerary.deadlines(lab)[0].questions, keys)
+            # Markdown numbers a list's items by their positions.
+            self.assertEqual(list(map(int, listed)),
+                             list(range(1, len(listed) + 1)), keys)
+
+    def test_the_first_round_does_not_mention_the_second(self):
+        later = {"rpc": "keepalive[ .]|session|at-most-once|await_rpc_ping",
+                 "replication": "snapshot|window", "kv": "expiry|sessions",
+                 "persistence": "snapshot[ .s]|torn|one fault at"}
+        for lab, words in later.items():
+            _, pages = pack(lab, f"through = {lab}/{FIRST_ROUND[lab]}")
+            self.assertEqual(re.findall(f"(?i){words}", pages["README.md"]), [])
 
     def test_the_first_page_ends_with_the_assigned_steps(self):
         for lab, keys, itinerary, pages in self.packed:
@@ -76,19 +107,20 @@ class Pages(unittest.TestCase):
                              labels(lab)[:end], keys)
             begun = {part for label in labels(lab)[:end]
                      for part in generated.parts(lab)[label]}
-            prose = re.sub(r"(?s)\n> [^\n]*|### Step.*?(?=\n##)", "", page)
+            prose = re.sub(r"(?s)(?:### Step|## Part .: More tests).*?(?=\n##)", "", page)
             self.assertLessEqual(
-                set(re.findall(r"[Pp]art\s([A-D])\b(?! is not)", prose)),
+                set(re.findall(r"[Pp]art\s([A-D])\b", prose)),
                 begun, keys)
 
     def test_no_text_is_lost(self):
         for lab, keys, _, pages in self.packed:
             kept = " ".join(pages.values()).replace("](README.md#", "](#")
-            text = re.sub(r"(?s)<!-- generated.*?<!-- end -->|<!--.*?-->", "",
+            text = re.sub(r"(?s)<!-- generated.*?<!-- end -->| ?<!--.*?-->", "",
                           source(lab))
             for line in text.splitlines():
                 if not line.startswith(("#", "Check:")):
-                    self.assertIn(re.sub(r"^\d+\. ", "", line), kept, keys)
+                    self.assertIn(re.sub(r"^\d+\. ", "", line).strip(), kept,
+                                  keys)
 
     def test_every_check_runs(self):
         for lab, keys, itinerary, pages in self.packed:
@@ -145,6 +177,47 @@ class Blocks(unittest.TestCase):
              "## C\n[x](README.md#a-b) [y](#c)"))
 
 
+class Overview(unittest.TestCase):
+    def test_the_deadline_has_a_weekday_a_time_and_a_zone(self):
+        for due, expected in (
+                ("2027-02-16", "Tuesday, February 16, 2027, at 23:59 (Asia/Tokyo)"),
+                ("5 Mar 2027 5pm", "Friday, March 5, 2027, at 17:00 (Asia/Tokyo)"),
+                ("2027-03-05 09:30 UTC", "Friday, March 5, 2027, at 09:30 (UTC)"),
+                ("2027-03-05 09:30 Europe/Berlin",
+                 "Friday, March 5, 2027, at 09:30 (Europe/Berlin)")):
+            plan = replace(plan_of(f"[lab kv]\ndue = {due}\n"), zone="Asia/Tokyo")
+            self.assertEqual(packing_course.due(plan, LABS["kv"]), expected)
+
+    def test_the_table_comes_first_and_the_purpose_is_still_found(self):
+        _, pages = pack("kv", "through = kv/1b\ndue = 2027-02-16\nweight = 1\n"
+                              "closed_after_days = 1")
+        table = pages["README.md"].split("\n\n")[1]
+        self.assertEqual(re.findall(r"(?m)^\| (.*?) \|", table)[1:],
+                         ["Due", "Points", "Weight", "Steps", "Hours", "Late work"])
+        self.assertIn("more than 1 day late", table)
+        with tempfile.TemporaryDirectory() as top:
+            readme = pathlib.Path(top, "README.md")
+            readme.write_text(pages["README.md"])
+            self.assertRegex(tasks.purpose(readme), "^In labs 1 to 4")
+
+    def test_a_course_sets_the_points_for_questions(self):
+        for value, row in (("7", "33 in all: 26 for tests, 7 for written"),
+                           ("0", "26 for tests |")):
+            _, pages = pack("kv", f"through = kv/1b\nquestion_points = {value}")
+            self.assertIn(f"| Points | {row}", pages["README.md"])
+
+    def test_an_assigned_elective_does_not_say_that_it_is_scored_separately(self):
+        self.addCleanup(discover.load_all, ROOT / "labs", ["kv"])
+        for course in discover.load_all(ROOT / "labs"):
+            if course.lab.elective:
+                page = (ROOT / "labs" / course.lab.folder / "README.md").read_bytes()
+                itinerary = Itinerary(ROOT, plan_of(f"[lab {course.lab.name}]\n"),
+                                      [course])
+                self.assertNotRegex(
+                    packing_course.with_notice(Entry(page), itinerary, course)
+                    .content.decode(), r"scored\s+separately|when\s+you\s+name")
+
+
 class Weights(unittest.TestCase):
     def row(self, text):
         itinerary = Itinerary(ROOT, plan_of(text), [LABS["rpc"]], True)
@@ -157,4 +230,4 @@ class Weights(unittest.TestCase):
             "due = 2027-02-01\nweight = 2\n[lab election]\nweight = 5\n"))
         self.assertNotIn("%", self.row("[lab rpc]\nweight = 1\n[lab kv]\n"))
         _, pages = pack("rpc", "weight = 1\n[lab kv]\nweight = 3")
-        self.assertIn("The weight is 25% of", pages["README.md"])
+        self.assertIn("| Weight | 25% of", pages["README.md"])

@@ -81,8 +81,8 @@ class Packages(WithPlan):
         page = self.package(
             "[late]\npercent_a_day = 10\nmost_percent = 50\nfree_days = 3\n"
             "[lab rpc]\ndue = 2027-02-07")["labs/1-rpc/README.md"]
-        for text in ("maximum is 110 points", "hidden: 10", "2027-02-07",
-                     "costs 10% of your points, up to 50%", "course: 3."):
+        for text in ("130 in all", "10 for hidden", "February 7, 2027",
+                     "costs 10% of your points, up to 50%", "3 free late"):
             self.assertIn(text, page.content.decode())
 
     def test_the_version_follows_what_students_get(self):

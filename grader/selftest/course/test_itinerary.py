@@ -111,7 +111,7 @@ class Readers(WithLoadedLabs):
         self.assertEqual(
             re.findall(r"(?m)^### Step (\d+) of .*/(\w+)\)$", page),
             [(str(at), label) for at, label in enumerate(assigned, 1)])
-        asked = re.findall(r"(?m)^(\d+)\. (?!\(Not)",
+        asked = re.findall(r"(?m)^(?:\*\*Question )?(\d+)\.",
                            page.partition("\n## Questions\n")[2])
         self.assertEqual(list(map(int, asked)), questions_of(lab, assigned))
         due = []
@@ -186,7 +186,7 @@ class Readers(WithLoadedLabs):
 
     def test_a_lab_that_ends_early_describes_only_its_steps(self):
         for keys, promise in ("through = 1b", "SET and GET"), (
-                "through = 1a", 'the step "Set a key". Plan'):
+                "through = 1a", 'the step "Set a key".'):
             itinerary = Itinerary(ROOT, plan_of(f"[lab kv]\n{keys}"), LABS)
             page = assignments.with_official_points(
                 _assigned_steps.mark_assignment(

@@ -136,11 +136,11 @@ class GeneratedCourses(unittest.TestCase):
                     expected.append(f"Step {position} of {end}" if end
                                     else "Step without points")
                     if position == ends[-1] < len(labels(lab)):
-                        expected.append("The end of this lab in your course")
+                        expected.append("Beyond your course")
                     elif position in ends[:-1]:
                         expected.append("Due on")
                 self.assertEqual(re.findall(
-                    r"(?m)^###? (Step [^:]*|The end .*|Due on)", text),
+                    r"(?m)^###? (Step [^:]*|Beyond .*|Due on)", text),
                     expected)
 
 
@@ -230,7 +230,7 @@ class SixWeeks(unittest.TestCase):
         text = _assigned_steps.mark_assignment(
             (directory / "README.md").read_text(), itinerary, "kv").first
         questions = text.partition("\n## Questions\n")[2]
-        self.assertEqual(re.findall(r"(?m)^(\d+)\. (?!\(Not)", questions),
+        self.assertEqual(re.findall(r"(?m)^(?:\*\*Question )?(\d+)\.", questions),
                          ["1", "3"])
         self.assertNotIn("MGET", questions)
         answers = _assigned_steps.mark_answers(

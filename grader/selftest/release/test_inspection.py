@@ -169,8 +169,9 @@ class KitPackage(InDirectory):
                              self.root / "package")
         for lab in (one.lab for one in courses):
             page = package[f"labs/{lab.folder}/README.md"].content.decode()
-            total, hidden = re.search(
-                r"maximum is (\d+) points.*hidden: (\d+)", page).groups()
+            total, hidden, written = re.search(
+                r"(\d+) in all.* (\d+) for hidden.* (\d+) for written",
+                page).groups()
             prose = re.sub(r"(?m)^## .*", "", page)
             self.assertEqual(set(re.findall(r"(\d\d+)\s+points", prose)),
                              {total}, lab.name)
@@ -180,7 +181,8 @@ class KitPackage(InDirectory):
             self.assertNotIn("<!--", page)
             self.assertRegex(package["README.md"].content.decode(),
                              rf"{lab.folder}/.* {total} \({hidden} hidden\)")
-            self.assertIn(f"{total} points ({hidden} hidden)",
+            tests = int(total) - int(written)
+            self.assertIn(f"{tests} points ({hidden} hidden)",
                           maximum.note(self.root / "package", [lab.name]))
 
 
