@@ -140,6 +140,24 @@ class EditLoop(unittest.TestCase):
                       "edit will not compile there "
                       "(labs/2-election/election.c)", text)
 
+    def test_submission_repeats_warnings_and_marks_extensions(self):
+        self.write()
+        text = self.run_there("make", "-s", "submission")[1]
+        self.assertNotRegex(text, "warning|C11")
+        path = self.home / "labs/2-election/election.c"
+        line = path.read_text().count("\n") + 1
+        with open(path, "a") as file:
+            file.write("static int peer_of(void *arg) { return arg; }\n"
+                       + "".join(f"static char empty{n}[0];\n" for n in range(30))
+                       + "static int next(int term) { return ({ term + 1; }); }\n")
+        for _ in range(2):  # The second run has nothing to compile.
+            status, text = self.run_there("make", "-s", "submission")
+            self.assertEqual(status, 0)
+            for number, label in (line, "warning"), (line + 1, "not C11"), (line + 31, "not C11"):
+                self.assertRegex(text, rf"(?m)^labs/2-election/election.c:{number}:\d+: {label}: ")
+            self.assertEqual(text.count(f"election.c:{line}:"), 1, text)
+            self.assertIn("the staff's compiler", " ".join(text.split()))
+
     def test_the_shipped_configuration_elects_a_leader(self):
         self.write()
         self.assertEqual(self.run_there("make", "node-election")[0], 0)

@@ -1,5 +1,5 @@
 """Grades one lab and a small class, and updates a kit, with warnings as errors
-on the oldest and the newest Python 3.9+ on PATH or installed by pyenv."""
+on the oldest and the newest Python 3.9+ on PATH, of pyenv or of .ci/run."""
 
 import glob
 import os
@@ -10,6 +10,7 @@ import tarfile
 import tempfile
 import unittest
 
+import current_toolchain
 import make_class
 import update
 from classroom.results import store
@@ -42,7 +43,8 @@ warnings.showwarning = show
 def pythons():
     """The interpreters of the oldest and the newest supported version."""
     pyenv = os.environ.get("PYENV_ROOT") or os.path.expanduser("~/.pyenv")
-    directories = [*os.get_exec_path(), *glob.glob(f"{pyenv}/versions/*/bin")]
+    directories = [*os.get_exec_path(), current_toolchain.BIN,
+                   *glob.glob(f"{pyenv}/versions/*/bin")]
     found = {sys.version_info[:2]: sys.executable}
     for directory in directories:
         for path in pathlib.Path(directory).glob("python3.*[0-9]"):

@@ -91,7 +91,9 @@ GCC_ONLY = {
 }
 
 # gcc and clang 15 or newer warn. clang 14 has no switch.
-ATOMIC_MEMBER = "_Atomic struct state { int term; } state; int term(void) { return state.term; }"
+NOT_IN_CLANG_14 = {
+    "atomic_member": "_Atomic struct state { int term; } now; int term(void) { return now.term; }",
+}
 
 # No compiler may accept these.
 REJECTED = {

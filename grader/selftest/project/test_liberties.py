@@ -1,0 +1,129 @@
+"""Every compiler gives lab code the same verdict, in every kind of build."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import current_toolchain
+import liberties
+from conclave.stepping import instrument
+from paths import ROOT
+
+SLOW = 25
+ACCEPTED = {**liberties.WARNED, **liberties.VALID, **liberties.EXTENSIONS}
+# Defaults of newer compilers and of distributions. They come before the kit's options.
+OTHER_DEFAULTS = ("-std=gnu2x -fcommon -Wformat -Werror=format-security -Werror=implicit-int "
+                  "-Werror=incompatible-pointer-types -Werror=int-conversion -Werror=return-type")
+UNION = """
+union value { char flag; long long number; };
+static long long cleared(void) { union value value = {0}; return value.number; }
+static void soil(void) { volatile char junk[256]; for (int i = 0; i < 256; i++) junk[i] = 1; }
+int main(void) { soil(); return cleared() != 0; }"""
+
+
+class Table:
+    """The tests for one compiler."""
+
+    compiler = defaults = ""
+
+    def setUp(self):
+        if not shutil.which(self.compiler):
+            self.skipTest(current_toolchain.MISSING if "/" in self.compiler
+                          else f"{self.compiler} is not installed")
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.top = pathlib.Path(directory.name)
+        self.lab, self.objects = self.top / "lab", self.top / "out/obj/2-election"
+
+    def make(self, table, *args):
+        """Compiles each entry as a file of lab 2. Returns the output."""
+        shutil.rmtree(self.lab, ignore_errors=True)
+        self.lab.mkdir()
+        for name, code in table.items():
+            (self.lab / f"{name}.c").write_text(code + "\n")
+        return subprocess.run(
+            ["make", "-sk", "objects-2-election", f"CC={self.compiler} {self.defaults}",
+             "CONCLAVE_CROSS=1", "CONCLAVE_CACHE=", f"BUILD={self.top}/build",
+             f"OUT={self.top}/out", f"STAGE_election={self.lab}", *args],
+            cwd=ROOT, env={"PATH": os.environ["PATH"], "LC_ALL": "C"}, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+
+    def rejected(self, table):
+        return {name for name in table if not (self.objects / f"{name}.c.o").exists()}
+
+    def test_liberties_are_warnings_and_undeclared_functions_are_errors(self):
+        table = {**ACCEPTED, **liberties.REJECTED}
+        output = self.make(table)
+        self.assertEqual(self.rejected(table), set(liberties.REJECTED), output)
+        warned = set(re.findall(r"(\w+)\.c:\d+:\d+: warning: (?!no previous prototype)", output))
+        self.assertEqual(set(liberties.WARNED) - warned, set())
+        self.assertNotRegex(output, r"(?m)^(cc1: |clang\S*: )?warning: ")  # about an option
+
+    def test_the_memory_checks_accept_them(self):
+        output = self.make(liberties.WARNED, "MEMCHECK=valgrind")
+        self.assertEqual(self.rejected(liberties.WARNED), set(), output)
+
+    def test_the_step_debugger_accepts_them(self):
+        self.make(liberties.WARNED, "MEMCHECK=steps", "MEMCHECK_LABS=2-election")
+        command = (self.objects / "typed_callback.c.o.command").read_text().split("\0")
+        options = instrument.fixed_command(command[:command.index("-c")])
+        done = subprocess.run([*options, "-fsyntax-only", *self.lab.iterdir()], cwd=ROOT,
+                              capture_output=True, text=True)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+    def test_the_strict_build_rejects_only_extensions(self):
+        extensions = {**liberties.EXTENSIONS, **liberties.GCC_ONLY}
+        table = {**extensions, **liberties.VALID}
+        output = self.make(table, "MEMCHECK=c11")
+        self.assertEqual(self.rejected(table), set(extensions), output)
+
+    def test_a_lab_of_an_older_kit_may_call_an_undeclared_function(self):
+        output = self.make(liberties.REJECTED, "OLDER_election=1.0")
+        self.assertEqual(self.rejected(liberties.REJECTED), set(), output)
+
+    def test_werror_still_makes_them_errors(self):
+        table = {"typed_callback": liberties.WARNED["typed_callback"]}
+        self.make(table, "WERROR=1", "CFLAGS=-Wno-missing-prototypes")
+        self.assertEqual(self.rejected(table), set(table))
+
+    def link(self):
+        return subprocess.run([self.compiler, *self.objects.glob("*.o"), "-o", self.top / "run"],
+                              capture_output=True, text=True)
+
+    def test_two_files_cannot_define_one_variable(self):
+        self.make({"first": "int term; int main(void) { return term; }", "second": "int term;"})
+        self.assertIn("multiple definition", self.link().stderr)
+
+    def test_a_zero_initializer_clears_a_whole_union(self):
+        self.make({"union": UNION}, "CFLAGS=-O0")
+        self.assertEqual(self.link().returncode, 0)
+        self.assertEqual(subprocess.run([self.top / "run"]).returncode, 0)
+
+
+class GccWithOtherDefaults(Table, unittest.TestCase):
+    compiler, defaults = "gcc", OTHER_DEFAULTS
+
+
+class ClangWithOtherDefaults(Table, unittest.TestCase):
+    compiler, defaults = "clang", OTHER_DEFAULTS
+
+
+class CurrentGcc(Table, unittest.TestCase):
+    compiler = str(current_toolchain.BIN / "gcc")
+
+    def test_what_only_gcc_has_compiles(self):
+        table = {**liberties.GCC_ONLY, **liberties.NOT_IN_CLANG_14}
+        output = self.make(table)
+        self.assertEqual(self.rejected(table), set(), output)
+
+
+class CurrentClang(Table, unittest.TestCase):
+    compiler = str(current_toolchain.BIN / "clang")
+
+    def test_what_clang_14_rejects_compiles(self):
+        output = self.make(liberties.NOT_IN_CLANG_14)
+        self.assertEqual(self.rejected(liberties.NOT_IN_CLANG_14), set(), output)

@@ -1,0 +1,20 @@
+"""The newest gcc, clang and Python, an optional tool that .ci/run installs."""
+
+import os
+import pathlib
+
+from paths import ROOT
+
+PREFIX = pathlib.Path(os.environ.get("CONCLAVE_TOOLCHAIN") or ROOT / "build/toolchain").absolute()
+BIN = PREFIX / "bin"
+MISSING = "needs the toolchain that .ci/run installs"
+
+
+def has(program):
+    return (BIN / program).exists()
+
+
+def environment(compiler):
+    """The variables for a command that uses only this toolchain."""
+    return {"PATH": f"{BIN}:{os.environ['PATH']}", "CC": compiler,
+            "BUILD": f"{os.environ.get('BUILD', 'build')}/current-{compiler}"}
