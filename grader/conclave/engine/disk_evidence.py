@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import copy
 import pathlib
 import re
-from typing import Callable, Iterable, Optional
+from typing import Callable, Iterable, List, Optional, Sequence
 
 from ..course.results import TestResult
 from ..language.scene import Scene
 from ..language.story import Step
-from ..observed.disk_events import Change, Crash, DiskHistory, Error
+from ..observed._lost_entries import Fate, LostEntries
+from ..observed.disk_events import Change, Crash, DiskHistory, Error, Event
 from ..observed.record import APPLY, Moment
 from ..processes import backtrace
-from ..reports import disk_text
+from ..reports import _lost_text, disk_text
 from . import last_fault
 
 DISK_LINES = 8  # the last operations of a node, among its log lines
@@ -36,10 +38,13 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
               in scene.record.notes[:moment.notes]
               if text.startswith("start ")}
     writers = {change.node for change in history.changes.values()}
+    lost = scene._lost
 
     def can_explain(crash: Crash) -> bool:
         """A loss matters only after a restart, and on a node that keeps
         its state on disk."""
+        if lost is not None:
+            return _has_affected(crash, lost)
         has_disk = has_raft or is_demanded or crash.node in writers
         return bool(wants_crashes) and has_disk and \
             crash.time_us <= starts.get(str(crash.node), -1)
@@ -53,10 +58,15 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
                 if not _is_of_recovery(change, history, scene, moment)]
     # If the check saw a missing sync, a harmless crash explains nothing.
     is_about_sync = "sync" in demand or bool(unsynced)
-    result.disk = disk_text.summary(
-        history, scene.ends, scene.culprit, unsynced, stack_text,
-        lambda crash: can_explain(crash) and (
-            disk_text.is_harmful(crash) or not is_about_sync))
+    if lost is None:
+        result.disk = disk_text.summary(
+            history, scene.ends, scene.culprit, unsynced, stack_text,
+            lambda crash: can_explain(crash) and (
+                disk_text.is_harmful(crash) or not is_about_sync))
+    else:
+        result.disk = _lost_entry_lines(lost, history, scene, unsynced,
+                                        stack_text)
+        result.evidence.entry_fate = lost.fate().value
     result.evidence.last_fault = last_fault.describe(
         history, scene.kills, steps, can_explain, scene.culprit,
         moment.time_us if until_us is None else until_us)
@@ -82,6 +92,35 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
                 if node == number][-DISK_LINES:]
         if last:
             result.logs.setdefault(str(number), []).extend(last)
+
+
+def _has_affected(fault: Event, lost: LostEntries) -> bool:
+    """Whether a fault can have contributed to the loss of the entries."""
+    if fault.node != lost.recovery.node \
+            or disk_text.time_of(fault) < lost.since_us:
+        return False
+    if not isinstance(fault, Crash):
+        return True
+    if lost.fate() is Fate.UNKNOWN and not fault.losses:
+        return True  # It then helps to know that the crash undid nothing.
+    return fault in lost.faults
+
+
+def _lost_entry_lines(lost: LostEntries, history: DiskHistory, scene: Scene,
+                      unsynced: Sequence[Change],
+                      stack_text: Callable[[Change], str]) -> List[str]:
+    """What became of the entries' bytes, and the faults that affected them."""
+    node = lost.recovery.node
+    lines = _lost_text.lines(lost, len(scene.ids) - len(scene.seats) > 1,
+                             stack_text)
+    if lines and lost.power_failure not in lost.faults:
+        unsynced = []
+    relevant = copy.copy(history)
+    relevant.events = [event for event in history.events
+                       if not disk_text._is_fault(event)
+                       or _has_affected(event, lost)]
+    return lines + disk_text.summary(relevant, scene.ends, node, unsynced,
+                                     stack_text)
 
 
 def _is_of_recovery(change: Change, history: DiskHistory, scene: Scene,

@@ -230,13 +230,15 @@ class Log:
                     break
                 await asyncio.sleep(POLL_S)
             if late:
-                raise Failure(
+                failure = Failure(
                     f"node {late[0]} applies all entries up to {top.shown}, "
                     f"which node {top.node} reported as committed at index "
                     f"{top.index}",
                     f"after {patience.limit_s:g} s, the node has applied only "
                     f"{self.reached(late[0])} entries",
                     rule=_PROMISE, node=late[0])
+                failure.subject = "entry", self.reached(late[0]) + 1
+                raise failure
         self.check_applied()
         self._c.note(f"nodes {chosen} have applied every acknowledged command")
 

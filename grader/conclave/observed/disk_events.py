@@ -6,8 +6,9 @@ report needs them.
 
 from __future__ import annotations
 
+from collections import defaultdict, deque
 from dataclasses import dataclass, field
-from typing import Dict, Iterable, List, Optional, Tuple, Union
+from typing import Deque, Dict, Iterable, List, Optional, Tuple, Union
 
 DIRECTORY = 0  # in place of a file's number
 _NO_NAME = "/"
@@ -29,6 +30,8 @@ class Change:
     stack: Tuple[int,
                  ...] = ()  # return addresses in the node, innermost first
     has_sync: bool = False       # a sync that covers it was issued
+    # Of a write, without trailing zeros; None if they were not recorded.
+    data: Optional[bytes] = field(default=None, repr=False)
 
 
 @dataclass(frozen=True)
@@ -71,7 +74,31 @@ class Crash:
     losses: List[Loss] = field(default_factory=list)
 
 
+@dataclass
+class _Replacement:
+    """The test has changed or removed a file."""
+
+    time_us: int
+    node: int
+    name: str
+    size: int
+    is_removal: bool
+    data: Optional[bytes] = None  # as in a Change
+
+
+@dataclass(frozen=True)
+class _Recovery:
+    """A node's store has recovered a log that ends with this entry."""
+
+    time_us: int
+    node: int
+    last_index: int
+    last_term: int
+    is_copy: bool  # The test started a copy from the node's synced data.
+
+
 Event = Union[Change, Sync, Error, Crash]
+_Effect = Union[Change, Sync, Crash, _Replacement, _Recovery]
 
 
 class DiskHistory:
@@ -84,6 +111,9 @@ class DiskHistory:
         self._syncs: Dict[Tuple[int, str], Sync] = {}     # by node and id
         self._uncovered: Dict[Tuple[int, int], List[Change]] = {}  # by file
         self._losses: List[Loss] = []  # of the latest crash or failed sync
+        self._effects: List[_Effect] = []  # A sync takes effect at its end.
+        self._without_data: Dict[int, Deque[Union[Change, _Replacement]]] = \
+            defaultdict(deque)  # by node
         for line in lines:
             time, node, what, *words = line.split()
             self._add(int(time), int(node), what, words)
@@ -98,6 +128,7 @@ class DiskHistory:
             self.changes[node, change.number] = change
             self._uncovered.setdefault((node, change.file), []).append(change)
             self.events.append(change)
+            self._add_edit(change)
         elif what == "sync":
             for change in self._uncovered.pop((node, int(words[1])), []):
                 change.has_sync = True
@@ -108,6 +139,7 @@ class DiskHistory:
             sync.ended_us, sync.has_failed = time_us, words[1] != "ok"
             sync.is_full = words[1] == "full"
             self._losses = sync.losses
+            self._effects.append(sync)
         elif what == "error":
             self.events.append(Error(time_us, node, words[0], _name(words[1]),
                                      words[2] == "full"))
@@ -115,10 +147,26 @@ class DiskHistory:
             crash = Crash(time_us, node, words[0] == "power")
             self.events.append(crash)
             self._losses = crash.losses
+            self._effects.append(crash)
         elif what == "lost":
             self._lose(self.changes[node, int(words[0])], int(words[1]))
+        elif what in ("put", "drop"):
+            size = int(words[1]) if what == "put" else 0
+            self._add_edit(_Replacement(time_us, node, words[0], size,
+                                        what == "drop"))
+        elif what == "data":
+            self._without_data[node].popleft().data = \
+                bytes.fromhex("".join(words))
+        elif what == "recovered":
+            self._effects.append(_Recovery(time_us, node, int(words[1]),
+                                           int(words[2]), words[0] == "copy"))
         elif what == "overflow":
             self.is_complete = False
+
+    def _add_edit(self, edit: Union[Change, _Replacement]) -> None:
+        self._effects.append(edit)
+        if edit.size:
+            self._without_data[edit.node].append(edit)
 
     def _lose(self, change: Change, kept_bytes: int) -> None:
         self._losses.append(Loss(change, kept_bytes))

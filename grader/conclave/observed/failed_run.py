@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import (Callable, Collection, Dict, Iterator, List, Mapping,
-                    Optional, Sequence, Tuple)
+from typing import (TYPE_CHECKING, Callable, Collection, Dict, Iterator, List,
+                    Mapping, Optional, Sequence, Tuple)
 
 from ..common.layout import Member
 from ..common.table import Table
@@ -20,6 +20,9 @@ from .history import Event, History
 from .listing import reply_fate
 from .raft_state import RaftState
 from .record import APPLY, Act
+
+if TYPE_CHECKING:
+    from ._lost_entries import LostEntries
 
 START, END, PAUSE, RESUME = "start", "end", "pause", "resume"
 
@@ -85,6 +88,7 @@ class FailedRun:
     proof: Collection[int] = ()           # frame numbers
     subject: Tuple[str, int] = ("", 0)    # as the check named it
     is_about_reply: bool = False          # the wrong reply came at end_us
+    _lost: Optional[LostEntries] = None   # in a restart
 
     @cached_property
     def calls(self) -> List[Call]:

@@ -14,12 +14,17 @@ from ..course.spec import HUNTING
 from .telling import ROOT
 
 POSSIBLY = "One possibility: "
-NOTHING_LOST = ("No crash undid a write, so any missing data was never "
-                "written or not read back.")
+NOTHING_LOST = "No crash undid a write."
 BUFFERED = "A change may stay in memory until await_store_sync returns."
 _AFTER_FAILURE = ("The test made a write or a sync fail. Check "
                   "what happens to the changes of that operation, and what "
                   "await_store_sync returns to each waiting caller.")
+# They replace advice about syncs. The keys are Evidence.entry_fate.
+_BY_FATE = {
+    "not recovered": "Check where recovery stops reading, and whether the "
+                     "record there has the header and checksum that it expects.",
+    "destroyed": "Check where the next write begins, also after a restart, and "
+                 "when a file may be truncated, reused or removed."}
 # The rules whose own hints assume that a crash undid a write.
 _ABOUT_SYNCS = ("term-kept", "vote-kept", "durable", "power-cut", "one-view",
                 "term-durable")
@@ -100,8 +105,11 @@ def consistent(hint: str, result: TestResult) -> str:
     """If no crash undid a write, a sync of a file would have changed nothing.
     That fact then replaces any advice about syncs."""
     evidence = result.evidence
+    is_about_syncs = "sync" in hint.lower()
+    if is_about_syncs and evidence.entry_fate in _BY_FATE:
+        return _BY_FATE[evidence.entry_fate]
     if hint and result.broken in _ABOUT_SYNCS and evidence.disk_failed:
         return _AFTER_FAILURE
-    if not (evidence.lost_nothing and "sync" in hint.lower()):
+    if evidence.entry_fate or not (evidence.lost_nothing and is_about_syncs):
         return hint
     return NOTHING_LOST + ("" if evidence.has_own_files else f" {BUFFERED}")

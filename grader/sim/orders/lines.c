@@ -90,6 +90,8 @@ void lines_inspect(struct lines *lines)
 
     if (!lines->is_watching)
         return;
+    for (int i = 0; i < count; i++)
+        disk_record_data(world_disk(lines->world, ids[i]));
     begin(lines, 'I');
     fputc('\n', lines->out);
     for (int i = 0; i < count; i++)

@@ -77,6 +77,11 @@ struct disk {
 
     void (*record)(void *arg, const char *line); /* disk_record.h; or NULL */
     void *record_arg;                            /* for `record` */
+    char *unreported;            /* data lines, each with a NUL */
+    size_t unreported_len;       /* bytes of those */
+    size_t unreported_capacity;  /* bytes allocated */
+    size_t data_bytes;           /* that were offered to the record so far */
+    const struct disk *original; /* see disk_record_copy; or NULL */
 };
 
 struct file *files_find(const struct disk *disk, const char *name);

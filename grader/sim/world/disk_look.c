@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "disk_record.h"
+
 struct disk_counts disk_counts(const struct disk *disk)
 {
     return disk->counts;
@@ -37,6 +39,7 @@ bool disk_put(struct disk *disk, const char *name, const void *data, size_t len)
     if (file == NULL)
         file = files_add_durable(disk, name);
     file_replace(file, data, len);
+    disk_record_replaced(disk, name);
     return true;
 }
 
@@ -45,6 +48,7 @@ bool disk_drop(struct disk *disk, const char *name)
     if (files_durable(disk, name) == NULL)
         return false;
     files_drop_durable(disk, name);
+    disk_record_replaced(disk, name);
     return true;
 }
 
@@ -57,5 +61,6 @@ bool disk_flip(struct disk *disk, const char *name, uint64_t offset,
         return false;
     file->durable.bytes[offset] ^= (uint8_t)(1u << bit);
     file_reread(file);
+    disk_record_replaced(disk, name);
     return true;
 }

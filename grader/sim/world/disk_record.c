@@ -6,8 +6,10 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "../../../handout/runtime/outcome.h"
+#include "../../net/alloc.h"
 #include "disk_file.h"
 
 /* A file name as one word of a line. */
@@ -47,6 +49,79 @@ void disk_record_start(struct disk *disk,
     disk->record_arg = arg;
 }
 
+/* Keeps a data line for disk_record_data, unless the limit has been reached. */
+static void keep_data(struct disk *disk, const uint8_t *bytes, size_t len)
+{
+    static const char digits[] = "0123456789abcdef";
+    static const char prefix[] = "data ";
+    static const uint8_t zeros[256];
+
+    if (disk->data_bytes > DISK_RECORD_MAX_DATA_BYTES)
+        return;
+    while (len >= sizeof(zeros) &&
+           memcmp(bytes + len - sizeof(zeros), zeros, sizeof(zeros)) == 0)
+        len -= sizeof(zeros);
+    while (len > 0 && bytes[len - 1] == 0)
+        len--;
+    disk->data_bytes += len;
+    if (disk->data_bytes > DISK_RECORD_MAX_DATA_BYTES)
+        return;
+
+    size_t start = disk->unreported_len;
+
+    disk->unreported_len += sizeof(prefix) + 2 * len;
+    if (disk->unreported_len > disk->unreported_capacity) {
+        disk->unreported_capacity = 2 * disk->unreported_len;
+        disk->unreported = alloc_resize(disk->unreported,
+                                        disk->unreported_capacity);
+    }
+    char *at = strcpy(disk->unreported + start, prefix) + strlen(prefix);
+
+    for (size_t i = 0; i < len; i++) {
+        *at++ = digits[bytes[i] >> 4];
+        *at++ = digits[bytes[i] & 15];
+    }
+    *at = '\0';
+}
+
+void disk_record_data(struct disk *disk)
+{
+    for (size_t at = 0; at < disk->unreported_len && disk->record != NULL;
+         at += strlen(disk->unreported + at) + 1)
+        disk->record(disk->record_arg, disk->unreported + at);
+    disk->unreported_len = 0;
+}
+
+void disk_record_replaced(struct disk *disk, const char *name)
+{
+    const struct file *file = files_durable(disk, name);
+
+    disk->original = NULL;
+    if (disk->record == NULL)
+        return;
+    if (file == NULL) {
+        record(disk, "drop %s", word_of(name).text);
+        return;
+    }
+    record(disk, "put %s %zu", word_of(name).text, file->durable.len);
+    if (file->durable.len > 0)
+        keep_data(disk, file->durable.bytes, file->durable.len);
+}
+
+void disk_record_copy(struct disk *copy, const struct disk *original)
+{
+    copy->original = original;
+}
+
+void disk_record_recovered(struct disk *disk, const struct stored *stored)
+{
+    bool is_copy = disk->original != NULL;
+
+    record(is_copy ? disk->original : disk, "recovered %s %" PRIu64 " %" PRIu64,
+           is_copy ? "copy" : "node", stored->last_index, stored->last_term);
+    disk->original = NULL;
+}
+
 static const char *kind_name(enum disk_kind kind)
 {
     switch (kind) {
@@ -75,7 +150,7 @@ static const char *kind_name(enum disk_kind kind)
 }
 
 /* An operation makes one change; a write to a new file creates it first. */
-static void record_changes(const struct disk *disk, const struct disk_op *op,
+static void record_changes(struct disk *disk, const struct disk_op *op,
                            const struct disk_work *work, uint64_t before)
 {
     bool is_write = op->kind == DISK_APPEND || op->kind == DISK_WRITE;
@@ -92,6 +167,8 @@ static void record_changes(const struct disk *disk, const struct disk_op *op,
                kind_name(op->kind), word_of(op->path).text,
                word_of(op->kind == DISK_RENAME ? op->to : NULL).text,
                op->kind == DISK_APPEND ? work->size - len : op->offset, len);
+    if (number <= disk->changes && len > 0)
+        keep_data(disk, op->data, len);
 }
 
 void disk_record_issued(struct disk *disk, const struct disk_op *op,

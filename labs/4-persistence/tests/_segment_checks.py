@@ -12,8 +12,9 @@ from typing import Dict, List, Tuple
 from conclave import Cluster, Method, Region
 
 from ._corruption import _overwritten, _replace_disk
-from ._log_checks import (_HEADER, _acknowledges, _check_has, _check_on_disk,
-                          _header_fault, _recovers, _store, _test)
+from ._log_checks import (_HEADER, _LAYOUT, _acknowledges, _check_has,
+                          _check_on_disk, _header_fault, _recovers, _store,
+                          _test)
 from .damage import _check_wording
 from .faults import sit_after_fault
 from .files import _ROOMY_FILE, _check_files_are_shared
@@ -45,7 +46,7 @@ async def _fail_each_operation(c: Cluster, has_segments: bool) -> None:
             c.check(await _recovers(c, 2), node=1, hint=hint,
                     expected="an error, if no segment can be made for entry 2",
                     observed=f"it was written beyond the end of {_FIRST}",
-                    violates="durable")
+                    violates="durable", subject=_LAYOUT)
 
 
 @_test("An entry is not acknowledged if its write failed",
@@ -87,7 +88,7 @@ async def segments_are_reserved(c: Cluster) -> None:
             hint="If a batch does not fit, remove any file with the next "
                  "name, and write segment_bytes zeros, or more if the batch "
                  "needs more.",
-            violates="durable")
+            violates="durable", subject=_LAYOUT)
 
 
 @_test("Small batches share a segment", rule=_TASK + "1b",
