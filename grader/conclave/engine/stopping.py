@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Collection, Iterable, Optional
+from typing import Collection, Dict, Iterable, Optional
 
 from ..course.results import Stop, StopReason, TestResult
 from ..course.spec import EXPLORATION, SIM
@@ -19,20 +19,24 @@ class StopRule:
                  stacks: Optional[Collection[str]] = None,
                  ignored: Collection[str] = ()):
         """If `stacks` is given, the randomized tests are skipped once a
-        scripted test has failed on each of these stacks. The tests in
-        `ignored` do not count as failures."""
+        scripted test has failed on each of these stacks, and one runaway
+        decides its stack. The tests in `ignored` do not count as failures."""
         self._fail_fast = fail_fast
         self._max_runaways = max_runaways
         self._passing_stacks = None if stacks is None else set(stacks)
         self._ignored = ignored
         self._has_failure = False
         self._runaways = 0
+        self._is_step_check = stacks is not None
+        self._lost_stacks: Dict[str, TestResult] = {}  # each with its runaway
 
     def record(self, trial: Trial, result: TestResult) -> None:
         self._runaways += result.verdict.ran_away
         if result.counts and not result.passed and \
                 result.name not in self._ignored:
             self._has_failure = True
+            if self._is_step_check and result.verdict.ran_away:
+                self._lost_stacks.setdefault(trial.stack, result)
             if self._passing_stacks and trial.spec.kind != EXPLORATION:
                 self._passing_stacks.discard(trial.stack)
 
@@ -44,6 +48,9 @@ class StopRule:
         if has_more and self._max_runaways and \
                 self._runaways >= self._max_runaways:
             return Stop(StopReason.RUNAWAYS, self._max_runaways)
+        if has_more and self._lost_stacks and \
+                set(self._lost_stacks).issuperset(self._passing_stacks or ()):
+            return Stop(StopReason.RUNAWAYS, self._runaways)
         if has_more and is_stuck and self._passing_stacks == set():
             return Stop(StopReason.CHECK_FAILED)
         return None

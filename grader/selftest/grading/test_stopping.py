@@ -25,12 +25,12 @@ async def template(c):
     """Never runs."""
 
 
-def trial(name):
+def trial(name, stack="own"):
     """The name says what the trial does; see act()."""
     spec = dataclasses.replace(template.conclave_test, name=name)
     if name.startswith("random"):
         spec = dataclasses.replace(spec, kind=EXPLORATION)
-    return Trial(spec=spec, stack="own", name=f"fake/{name}", world=SIM,
+    return Trial(spec=spec, stack=stack, name=f"fake/{name}", world=SIM,
                  binary=pathlib.Path(), proxy=pathlib.Path(), seed=1, rules=(),
                  replay="", raft=False, sanitized=False, trace=False)
 
@@ -38,7 +38,10 @@ def trial(name):
 def act(what):
     result = blank(what)
     name = what.spec.name
-    if name == "hangs":
+    if name.endswith("_if_own") and what.stack != "own":
+        name = "passes"
+    result.amend(own=what.spec.name == "counts_twice")
+    if name.startswith("hangs"):
         time.sleep(600)
     fails = name.startswith(("fails", "loops"))
     result.amend(status="failed" if fails else "passed",
@@ -82,6 +85,39 @@ class Stopping(unittest.TestCase):
             with self.subTest(names):
                 self.assertEqual(self.run_all(names.split(), rule),
                                  (names.split()[:count], stop))
+
+    def run_step(self, names):
+        """On two stacks. Returns each stack's tests that ran, and the stop."""
+        stacks = {"own": [], "reference": []}
+
+        def on_result(what, result):
+            if result.was_run:
+                stacks[what.stack].append(what.spec.name)
+
+        with tempfile.TemporaryDirectory() as folder, \
+                mock.patch("conclave.engine.runner.usable_cpus", lambda: 2):
+            runner = Runner(
+                [trial(name, stack) for stack in stacks for name in names],
+                3 if "hangs_if_own" in names else 1,
+                Timings(pathlib.Path(folder, "timings")), on_result,
+                lambda *_: None, StopRule(False, 3, stacks))
+            runner.run()
+        return (*map(sorted, stacks.values()), runner.stopped)
+
+    def test_a_step_stops_after_one_runaway_on_each_stack(self):
+        self.assertEqual(self.run_step(["loops", "loops2", "loops3"]),
+                         (["loops"], ["loops"], Stop(StopReason.RUNAWAYS, 2)))
+
+    def test_a_stack_with_a_runaway_waits_for_no_further_test(self):
+        names = ["hangs_if_own", "loops_if_own"]
+        self.assertEqual(self.run_step(names), (["loops_if_own"], names, None))
+        names = [f"loops{number}_if_own" for number in range(4)]
+        self.assertEqual(self.run_step(names), (names[:1], names, None))
+
+    def test_that_stack_goes_on_if_a_test_counts_on_both_stacks(self):
+        names = ["loops_if_own", "passes", "counts_twice"]
+        self.assertEqual(self.run_step(names),
+                         (sorted(names), sorted(names), None))
 
     def test_runaways_count_across_rounds(self):
         rule = StopRule(max_runaways=2)

@@ -1,36 +1,41 @@
 /*
- * loop_notice.c - see loop_notice.h.
+ * long_upcall.c - see long_upcall.h.
  */
 #define _GNU_SOURCE
 
-#include "loop_notice.h"
+#include "long_upcall.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "inside.h"
 #include "places.h"
 
 static int pipe_fd = -1;
-static volatile sig_atomic_t was_sent; /* in this upcall */
+static bool takes_turns;
+static volatile sig_atomic_t was_sent;     /* a notice, in this upcall */
+static volatile sig_atomic_t lock_fd = -1; /* of NODE.so, during our turn */
 
-void loop_notice_init(void)
+void long_upcall_init(void)
 {
     const char *number = getenv("CONCLAVE_LOOP_FD");
 
     pipe_fd = number != NULL ? atoi(number) : -1;
+    takes_turns = getenv("CONCLAVE_LOOP_TURNS") != NULL;
 }
 
-bool loop_notice_is_wanted(void)
+bool long_upcall_wants_notices(void)
 {
     return pipe_fd >= 0;
 }
 
-void loop_notice_send(const struct host *host, void *const *frames, int count)
+void long_upcall_notify(const struct host *host, void *const *frames, int count)
 {
     char offsets[PLACES_MAX_MARKER_BYTES] = "";
     char line[PIPE_BUF]; /* A write of this size is atomic. */
@@ -51,10 +56,25 @@ void loop_notice_send(const struct host *host, void *const *frames, int count)
     errno = saved_errno;
 }
 
-void loop_notice_withdraw(void)
+void long_upcall_take_turn(const struct host *host)
 {
-    if (!was_sent)
-        return;
-    was_sent = false;
-    dprintf(pipe_fd, "%d\n", (int)getpid());
+    int saved_errno = errno;
+
+    if (takes_turns && lock_fd < 0) {
+        lock_fd = open(host->code->path, O_RDONLY | O_CLOEXEC);
+        flock(lock_fd, LOCK_EX); /* If this fails, the node just runs on. */
+    }
+    errno = saved_errno;
+}
+
+void long_upcall_end(void)
+{
+    if (was_sent) {
+        was_sent = false;
+        dprintf(pipe_fd, "%d\n", (int)getpid());
+    }
+    if (lock_fd >= 0) {
+        close(lock_fd);
+        lock_fd = -1;
+    }
 }
