@@ -1,6 +1,6 @@
 """Makes the CPU time of a program under bubblewrap count as the grader's.
 
-    the grader -> bubblewrap's monitor -> init (process 1 inside) -> the program
+    grader -> bubblewrap's monitor -> init (process 1 inside) -> program
 
 The system adds a process's CPU time to its parent's when the parent waits for
 it. Two links of this chain can break. The monitor exits without waiting for
@@ -25,7 +25,7 @@ _POLL_S = 0.001
 
 
 def kill(child: subprocess.Popen[bytes], sandbox: Sandbox) -> None:
-    """Kills a program that was started with sandbox.wrap(), and waits for it."""
+    """Kills a program started with sandbox.wrap(), and waits for it."""
     inits: List[int] = []
     if sandbox.is_monitored and child.poll() is None:
         reaper.adopt_orphans()
@@ -43,7 +43,7 @@ def kill(child: subprocess.Popen[bytes], sandbox: Sandbox) -> None:
 
 
 def _empty_namespace(init: int) -> None:
-    """Kills init's children, and then the orphans that it inherits from them."""
+    """Kills init's children, and then the orphans that it inherits."""
     deadline = time.monotonic() + _LIMIT_S
     while time.monotonic() < deadline:
         children = reaper.children_of(init)
@@ -57,8 +57,8 @@ def _empty_namespace(init: int) -> None:
 
 @contextlib.contextmanager
 def counted(sandbox: Sandbox) -> Iterator[Optional[int]]:
-    """For a program that runs to its end inside the block. Yields the descriptor
-    to pass on as info_fd, if the sandbox needs one."""
+    """For a program that runs to its end inside the block. Yields the
+    descriptor to pass on as info_fd, if the sandbox needs one."""
     if not sandbox.is_monitored:
         yield None
         return
