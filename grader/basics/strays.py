@@ -1,9 +1,8 @@
 """Recognizes stray copies, such as `1-rpc-backup` or `co 2.c`, to ignore them.
 
-A name only says of which file another may be a copy. The two must also define
-the same lab, test or symbol, and share most of their lines.
-
-The Makefile runs this file as a script, so it imports nothing from the kit.
+A name only says of which file another may be a copy. The compiler says whether
+both can be used. The loader of tests finds further copies (_test_copies.py).
+The Makefile runs this file as a script.
 """
 
 from __future__ import annotations
@@ -13,21 +12,18 @@ import functools
 import os
 import pathlib
 import re
-from typing import Iterator, List, Sequence, Set, Tuple
+import sys
+from typing import Iterator, List, Sequence
 
 OWN_TESTS = "my-tests"
 _SEARCHED = ("handout", "labs", OWN_TESTS, *(f"grader/{name}" for name in (
     "confine", "linear", "net", "proxy", "rules", "sim")))
-_MARK = re.compile(r"(?i)[ (.-]|_?\d|_(copy|old|orig|bak|ba[cs]|local|remote)")
-_SAYS_COPY = re.compile(r"(?i)copy|old|orig|bak|backup|conflict|[ (]\d")
-_NEVER = ".h", ".md", "__pycache__"  # These collide with nothing.
+_MARK = re.compile(r"(?i)[ (.-]|(?<![\d.])\d|"
+                   r"_(\d|copy|old|orig|ba[cks]|local|remote)")
+_COLLIDE_BY_NAME = ".h", ".mk", ".scenario"
+_TEST = re.compile(r"(?ms)^@[\w.]*(?:(?:test|exploration)\(|\(\s*f?[\"']).*?"
+                   r"^(?:async )?def (\w+)")
 _LAB = re.compile(r"(\d+)-([a-z]+)")
-_DEFINES = {  # by a file's suffix: a test, a symbol, or nothing
-    ".py": r"(?ms)^@[\w.]*(?:(?:test|exploration)\(|\(\s*f?[\"']).*?"
-           r"^(?:async )?def (\w+)",
-    ".c": r"(?m)^(?!static|extern|typedef|struct \w+;|.*\bweak\b)"
-          r"\w[\w *]*?[ *](\w+)(?:\([^;{]*\{|(?:\[.*\])? *[=;])",
-    ".S": r"\.globa?l\s+(\w+)"}
 
 
 def glob(directory: pathlib.Path, pattern: str) -> List[pathlib.Path]:
@@ -51,7 +47,7 @@ def find(root: pathlib.Path) -> List[str]:
 def below(directory: str) -> Iterator[str]:
     """The copies below a directory. A build accounts for a lab's C files."""
     names = _listing(directory)
-    skipped = _NEVER + (".c",) if "lab.mk" in names else _NEVER
+    skipped = ("__pycache__", ".c") if "lab.mk" in names else "__pycache__"
     for name in (name for name in names if not name.endswith(skipped)):
         path = f"{directory}/{name}"
         if original_of(path):
@@ -79,16 +75,19 @@ def original_of(path: str) -> str:
     parent, _, name = path.rpartition("/")
     if parent.endswith("/labs") and os.path.exists(f"{path}/lab.mk"):
         return _original_lab(parent, name)
-    suffix = name[name.rfind("."):] if name.endswith((*_DEFINES,)) else ""
-    stem = name.removesuffix(suffix)
-    if not _MARK.search(stem):
-        return ""
+    return next((original for original in named_after(path)
+                 if not _is_chosen(path, original)
+                 and _collides(path, original)), "")
+
+
+def named_after(path: str) -> List[str]:
+    """The files or directories whose names this one extends as a copy does."""
+    parent, _, name = path.rpartition("/")
+    stem, suffix = re.split(r"(?=\.(?:[cS]|py|scenario)$|$)", name)[:2]
     names = [stem[:mark.start()] + suffix for mark in _MARK.finditer(stem, 1)]
     names += [name[mark.end():] for mark in re.finditer("[ -](?=.)", stem)]
-    for original in (f"{parent}/{other}" for other in names):
-        if os.path.exists(original) and _is_copy(path, original):
-            return original
-    return ""
+    return [f"{parent}/{other}" for other in names
+            if os.path.exists(f"{parent}/{other}")]
 
 
 def _original_lab(labs: str, name: str) -> str:
@@ -99,20 +98,23 @@ def _original_lab(labs: str, name: str) -> str:
     if own and own[2] in declared:
         return ""
     for other in filter(None, map(_LAB.fullmatch, _listing(labs))):
-        if other[2] in declared and (not own or own[1] == other[1]):
+        if other[2] in declared and (not own or own[1] == other[1]) or \
+                not own and other[0] in name:
             return f"{labs}/{other[0]}"
     return ""
 
 
-def _is_copy(path: str, original: str) -> bool:
-    (names, lines), (old_names, old_lines) = map(_contents, (path, original))
-    if names - old_names and not _SAYS_COPY.search(os.path.basename(path)):
-        return False  # It may be new work that began as a copy.
-    if path.endswith((".c", ".S")) and any(
-            line.startswith("#if") for line in lines ^ old_lines):
-        return False  # The compiler may see only one of the two definitions.
-    return bool(names & old_names) and not _is_chosen(path, original) and \
-        2 * len(lines & old_lines) > min(len(lines), len(old_lines))
+def _collides(path: str, original: str) -> bool:
+    parent = os.path.dirname(path)
+    if path.endswith((".c", ".S")):
+        from basics import _c_copies  # It is rarely needed, and slow to load.
+        return _c_copies.is_unusable(path, original)
+    if path.endswith(".py"):
+        tests = set(_TEST.findall(_text(path)))
+        return bool(tests.intersection(_TEST.findall(_text(original))))
+    return any(parent.endswith("/labs") or name.endswith(_COLLIDE_BY_NAME)
+               or _collides(f"{path}/{name}", f"{original}/{name}")
+               for name in set(_listing(path)) & set(_listing(original)))
 
 
 def _is_chosen(path: str, original: str) -> bool:
@@ -125,19 +127,6 @@ def _is_chosen(path: str, original: str) -> bool:
             if fnmatch.filter(names, pattern) == [name]:
                 return True
     return False
-
-
-def _contents(path: str) -> Tuple[Set[str], Set[str]]:
-    """What a file or directory defines, and its lines."""
-    names: Set[str] = set()
-    lines: Set[str] = set()
-    for file in [*pathlib.Path(path).glob("**/*"), pathlib.Path(path)]:
-        if file.suffix in (*_DEFINES, ".h", ".mk", ".scenario"):
-            text, pattern = _text(str(file)), _DEFINES.get(file.suffix)
-            lines.update(line for line in text.splitlines() if len(line) > 4)
-            # Headers, makefiles and scenarios collide by their names.
-            names.update(re.findall(pattern, text) if pattern else [file.name])
-    return names, lines
 
 
 def _listing(directory: str) -> List[str]:
@@ -154,4 +143,5 @@ def _text(path: str) -> str:
 
 
 if __name__ == "__main__":
+    sys.path.append("grader")
     print(for_make(find(pathlib.Path())))

@@ -19,6 +19,11 @@ PACKAGES = ("adapters", "authoring", "basics", "classroom", "conclave",
             "packing", "updating")
 
 
+def _is_record(value: Any) -> bool:
+    return inspect.isclass(value) and (dataclasses.is_dataclass(value)
+                                       or hasattr(value, "_fields"))
+
+
 def _parameters(owner: Any) -> List[str]:
     bases = list(filter(dataclasses.is_dataclass, owner.__bases__))
     positional, keywords = [], []
@@ -42,12 +47,10 @@ def lines(root: pathlib.Path) -> Iterator[str]:
             name = ".".join(parts).removesuffix(".__init__")
             if "._" in name or "templates" in parts:
                 continue
-            for attribute, owner in vars(importlib.import_module(name)).items():
-                is_record = inspect.isclass(owner) and (
-                    dataclasses.is_dataclass(owner) or hasattr(owner, "_fields"))
-                if is_record and owner.__module__ == name and \
-                        not attribute.startswith("_"):
-                    yield " ".join([f"{name}.{attribute}", *_parameters(owner)])
+            for key, owner in vars(importlib.import_module(name)).items():
+                if _is_record(owner) and owner.__module__ == name and \
+                        not key.startswith("_"):
+                    yield " ".join([f"{name}.{key}", *_parameters(owner)])
 
 
 def positional(parameters: Sequence[str]) -> List[str]:
@@ -55,7 +58,8 @@ def positional(parameters: Sequence[str]) -> List[str]:
     return " ".join(parameters).partition("*")[0].replace("=", "").split()
 
 
-def broken(owner: Any, parameters: Sequence[str], ordered: Sequence[str]) -> str:
+def broken(owner: Any, parameters: Sequence[str], ordered: Sequence[str]
+           ) -> str:
     """Why a call that was valid with these parameters no longer is, or "".
     `ordered` has the names that must keep their positions."""
     today = inspect.signature(owner)

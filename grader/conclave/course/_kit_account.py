@@ -9,7 +9,7 @@ from typing import Dict, Iterable, List, Mapping, Optional, Set
 
 from basics import strays
 
-from . import kit
+from . import _test_copies, kit
 from ._file_account import Account, Entry, Use, listed
 
 _INCLUDE = re.compile(rb'^[ \t]*#[ \t]*include[ \t]*["<]([^">]+)', re.M)
@@ -25,15 +25,23 @@ def copies(root: Optional[pathlib.Path],
            test_directories: Iterable[pathlib.Path] = ()) -> Account:
     """The ignored copies in the kit at `root` and in directories of tests."""
     paths = [f"{root}/{name}" for name in strays.find(root)] if root else []
+    tops = [root / "labs", root / strays.OWN_TESTS] if root else []
     for directory in test_directories:
         paths += strays.below(str(directory))
+        tops.append(directory)
     entries = []
-    for path in dict.fromkeys(paths):
+    for path in paths:
         original = shown(strays.original_of(path))
         entries.append(Entry(
             shown(path), Use.LEFT_OUT, f"it is a copy of {original}",
             "Move any new work into the original, and delete the copy."))
-    return Account(tuple(entries))
+    for top in tops:
+        for file, original, problem in _test_copies.below(top):
+            entries.append(Entry(
+                shown(file), Use.LEFT_OUT,
+                f"it looks like a copy of {shown(original)}, and {problem}",
+                "Delete it if you do not need it."))
+    return Account(tuple(dict.fromkeys(entries)))
 
 
 def edits(root: pathlib.Path, sources: Mapping[str, bytes]) -> List[Entry]:

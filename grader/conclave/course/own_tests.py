@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import pathlib
 from dataclasses import replace
-from typing import Callable, List, Mapping, Sequence
+from typing import Callable, Dict, List, Mapping, Sequence
 
 from basics import strays
 
 from ..common.failure import GraderError
-from . import discover, inputs
+from . import _test_copies, discover, inputs
 from .discover import Course
 from .spec import Lab, Test
 
@@ -42,23 +42,41 @@ def load_python(path: pathlib.Path, lab: Lab) -> Sequence[Test]:
 def add(root: pathlib.Path, courses: Sequence[Course],
         loaders: Mapping[str, Loader]) -> List[Course]:
     """Adds each lab's own tests. `loaders` has a function for each suffix."""
-    by_folder = {one.lab.folder: one for one in courses}
-    for path in strays.glob(root / DIRECTORY, "**/[!.#]*"):
-        if path.suffix not in loaders:
-            continue
-        folder = path.parent.name
-        if path.parent != directory(root, folder) or \
-                not (root / "labs" / folder / "lab.mk").is_file():
-            raise BadOwnTest(
-                f"{path.relative_to(root)} belongs to no lab; move it into a "
-                f"directory such as {DIRECTORY}/2-election/")
-        if folder in by_folder:
-            by_folder[folder] = _add_file(by_folder[folder], path,
-                                          loaders[path.suffix])
+    top = root / DIRECTORY
+    paths = [path for path in strays.glob(top, "**/[!.#]*")
+             if path.suffix in loaders]
+    _test_copies.forget(top)
+    by_folder = {course.lab.folder: course for course in courses}
+    try:
+        for path in paths:
+            _add_to_lab(root, by_folder, path, loaders[path.suffix])
+    except BadOwnTest:
+        # Copies come last now, so that they yield to their originals.
+        by_folder = {course.lab.folder: course for course in courses}
+        paths.sort(key=lambda path: len(_test_copies.original_of(path, top)))
+        for path in paths:
+            try:
+                _add_to_lab(root, by_folder, path, loaders[path.suffix])
+            except BadOwnTest as error:
+                if not _test_copies.ignore(path, top,
+                                           f"cannot be used: {error}"):
+                    raise
     for folder, course in by_folder.items():
         if PART in course.lab.parts:
             inputs.watch(directory(root, folder))
     return list(by_folder.values())
+
+
+def _add_to_lab(root: pathlib.Path, by_folder: Dict[str, Course],
+                path: pathlib.Path, load: Loader) -> None:
+    folder = path.parent.name
+    if path.parent != directory(root, folder) or \
+            not (root / "labs" / folder / "lab.mk").is_file():
+        raise BadOwnTest(
+            f"{path.relative_to(root)} belongs to no lab; move it into a "
+            f"directory such as {DIRECTORY}/2-election/")
+    if folder in by_folder:
+        by_folder[folder] = _add_file(by_folder[folder], path, load)
 
 
 def _add_file(course: Course, path: pathlib.Path, load: Loader) -> Course:

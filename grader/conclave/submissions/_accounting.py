@@ -17,7 +17,7 @@ from basics.sources import BadFile, as_text, is_source, plain, read_regular
 
 from ..course import kit
 from ..course._file_account import Account, Entry, Use
-from . import _bad_includes, _definitions
+from . import _bad_includes, _definitions, _reachable
 from ._collisions import Collisions, unused_work
 from ._definitions import included_by
 from ._places import Cause, command, keep_one
@@ -51,8 +51,9 @@ class _Accounting:
         # The linker may also name a file of a supplied solution.
         self._left_out = [(lab, name) for lab, name in sorted(salvage.left_out)
                           if lab in labs and name in labs[lab].files]
-        self._lacking = {name for missing in salvage.lacking
-                         for name in missing.names}
+        self._files = {lab: taken.files for lab, taken in labs.items()}
+        self._lacking = self._needed_names()
+        self._needed = set(filter(self._is_needed, self._left_out))
         # These exist in unused files, so nothing may call them missing.
         self._explained_names: Set[str] = set()
         self._explained_includes: Set[str] = set()
@@ -79,7 +80,38 @@ class _Accounting:
         for lab, taken in self._labs.items():
             entries += [Entry(path, lab=lab) for path
                         in map(taken.path, taken.files) if path not in named]
-        return Account(tuple(entries), self._cleaned(self._salvage.log))
+        # A log tells the readers of a result file that the build failed.
+        is_sound = self._left_out and not self._salvage.forbidden_calls and \
+            not any(entry.is_needed for entry in entries)
+        return Account(tuple(entries),
+                       "" if is_sound else self._cleaned(self._salvage.log))
+
+    def _needed_names(self) -> Set[str]:
+        """The names that the linker missed, unless only scratch files want
+        them."""
+        lacking = self._salvage.lacking
+        names = {name for missing in lacking for name in missing.names}
+        if not any(missing.home.caller for missing in lacking):
+            return names
+        reached = _reachable.reached(self._files, kit.originals(self._root),
+                                     self._salvage.left_out)
+        words = _reachable.mentioned(self._files, reached)
+        for missing in lacking:
+            lab, _, caller = missing.home.caller.partition("/")
+            if caller in self._files.get(lab, ()) and \
+                    (lab, caller) not in reached:
+                names -= set(missing.names) - words
+        return names
+
+    def _is_needed(self, file: File) -> bool:
+        """Whether the node lacks something without a file that was left out.
+        A syntax error can hide a definition, so a mention counts there."""
+        if self._salvage.skeleton(*file) is not None:
+            return True
+        names = _reachable.exported(self._files, file)
+        if file in self._salvage.uncompiled:
+            names |= _reachable.mentioned(self._files, [file])
+        return bool(names & self._lacking)
 
     def _path(self, name: str) -> str:
         """Turns "1-rpc/rpc.c" into the path that the user can open."""
@@ -112,16 +144,15 @@ class _Accounting:
         entry = Entry(taken.path(name),
                       Use.REPLACED_BY_STARTER if has_starter else Use.LEFT_OUT,
                       lab=lab)
-        is_needed = has_starter or is_used or file in self._salvage.uncompiled
+        work = () if file in self._needed else self._collisions.work_in(file)
+        entry = replace(entry, work=tuple(work),
+                        is_needed=bool(work) or file in self._needed)
         of_includes = self._of_included_c(file) + self._of_unreachable(file)
         causes = of_includes or self._of_definitions(file)
         for cause in causes:
-            yield replace(entry, reason=cause.reason, remedy=cause.remedy,
-                          is_needed=is_needed or cause.is_needed,
-                          work=() if is_needed else cause.work)
+            yield replace(entry, reason=cause.reason, remedy=cause.remedy)
         if not causes:
-            yield self._of_uncompiled(file, replace(entry, is_needed=True),
-                                      has_starter or is_used)
+            yield self._of_uncompiled(file, entry, has_starter or is_used)
 
     def _of_included_c(self, file: File) -> List[Cause]:
         """A C file that is included breaks the files that include it, if it
@@ -140,9 +171,8 @@ class _Accounting:
                 shared and shared.file == part
             if is_cause and part.endswith(".c") and part in included:
                 self._explained_includes.update((part, f"./{part}"))
-                cause = _bad_includes.of_c_file(
-                    self._root, lab, self._labs[lab], part)
-                causes.append(cause._replace(is_needed=part == name))
+                causes.append(_bad_includes.of_c_file(
+                    self._root, lab, self._labs[lab], part))
         return causes
 
     def _of_unreachable(self, file: File) -> List[Cause]:
@@ -152,8 +182,9 @@ class _Accounting:
             self._salvage.uncompiled.get(file, ""))
         self._explained_includes.update(found)
         for path, cause in found.values():
-            self._included[path] = Entry(path, Use.LEFT_OUT, cause.reason,
-                                         cause.remedy, lab, is_needed=True)
+            if file in self._needed:
+                self._included[path] = Entry(path, Use.LEFT_OUT, cause.reason,
+                                             cause.remedy, lab, is_needed=True)
         return [cause for _, cause in found.values()]
 
     def _of_definitions(self, file: File) -> List[Cause]:
@@ -242,10 +273,14 @@ class _Accounting:
     def _of_header(self, taken: Taken, entry: Entry) -> Entry:
         """The code needs an edit if a tool complains about a name in it."""
         edit = taken.edits[entry.path]
-        output = "".join(set(self._salvage.uncompiled.values()))
-        errors = " ".join(error["text"] for error in _ERROR.finditer(output))
+        errors = " ".join(map(self._errors_of, self._needed))
         names = edit.names & {*re.findall(r"'(\w+)'", errors), *self._lacking,
                               *self._salvage.calls.undeclared_names}
+        if names:
+            reached = _reachable.reached(
+                self._files, kit.originals(self._root),
+                self._salvage.left_out - self._needed)
+            names &= _reachable.mentioned(self._files, reached | self._needed)
         self._explained_names |= names
         name = plain(entry.path.rpartition("/")[2])
         restore = "Then undo your edits."
@@ -257,6 +292,14 @@ class _Accounting:
         is_needed = bool(names or errors and edit.changes_includes)
         return replace(entry, remedy=f"{edit.remedy} {restore}",
                        is_needed=is_needed)
+
+    def _errors_of(self, file: File) -> str:
+        """One run of make has the errors of all files, and of the headers."""
+        others = tuple(f"/{name}" for lab, name in self._left_out
+                       if (lab, name) not in self._needed)
+        output = self._salvage.uncompiled.get(file, "")
+        return " ".join(error["text"] for error in _ERROR.finditer(output)
+                        if not error["path"].endswith(others))
 
     # Files that were compiled, and lack something
 
@@ -274,11 +317,12 @@ class _Accounting:
                 if name not in self._explained_names:
                     entry = _of_invisible(lab, self._labs[lab], name)
                     if entry:
-                        yield entry
+                        yield replace(entry, is_needed=name in self._lacking)
                     else:
                         names.append(name)
             # We may have overlooked a definition in a file with syntax errors.
-            if names and (missing.home.file or not self._salvage.uncompiled):
+            is_unsure = self._needed.intersection(self._salvage.uncompiled)
+            if names and (missing.home.file or not is_unsure):
                 yield self._of_undefined(Missing(missing.home, names))
 
     def _of_undefined(self, missing: Missing) -> Entry:

@@ -59,8 +59,7 @@ class Collisions:
             remedy = ("If the file is a separate program, move it out of "
                       f"{self._labs[file[0]].shown}/. Otherwise delete "
                       "main().")
-        return Cause(f"{place} defines main(): a node has its own", remedy,
-                     is_needed=False)
+        return Cause(f"{place} defines main(): a node has its own", remedy)
 
     def of_copy(self, file: File) -> Optional[Cause]:
         """For a file that is evidently a version of another in its lab."""
@@ -80,8 +79,19 @@ class Collisions:
                 if work:
                     reason += f", which lacks your code for {work[0]}()"
                 remedy = keep_one(taken.path(name), taken.path(other))
-                return Cause(reason, remedy, bool(work), tuple(work))
+                return Cause(reason, remedy)
         return None
+
+    def work_in(self, file: File) -> List[str]:
+        """The functions that a file implements, and the lab's own files have
+        only as stubs."""
+        lab, name = file
+        files, work = self._labs[lab].files, []
+        for other in files:
+            skeleton = self._salvage.skeleton(lab, other)
+            if skeleton is not None and other.endswith(".c"):
+                work += unused_work(files[name], files[other], skeleton)
+        return work
 
     def _find(self, file: File, symbol: str
               ) -> Tuple[Optional[Definition], str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pathlib
 import shlex
-from typing import List, NamedTuple, Tuple
+from typing import List, NamedTuple
 
 from basics.sources import is_source, is_stray
 
@@ -17,8 +17,6 @@ class Cause(NamedTuple):
 
     reason: str
     remedy: str
-    is_needed: bool = True  # False if the node may do without the file
-    work: Tuple[str, ...] = ()
 
 
 def in_subdirectories(directory: pathlib.Path) -> List[str]:

@@ -41,6 +41,9 @@ class Remedies(unittest.TestCase):
     def remedies(self, *args):
         return [entry.remedy for entry in self.account(*args).needed]
 
+    def problems(self, *args):
+        return [entry for entry in self.account(*args).entries if entry.reason]
+
     def test_conflict_markers(self):
         remedy, = self.remedies(
             {}, "@/main.c:2:1: error: version control conflict marker in "
@@ -67,13 +70,14 @@ class Remedies(unittest.TestCase):
                  "with `extern int x;`.")):
             files["a.c"] += "\nint g(void) {}\n" * 2 + "\n".join("abcdefg")
             first = "main.c" if name == "stop" else "b.c"
-            self.assertEqual(self.remedies(files, twice(name, "a.c", first)),
-                             [f"{remedy} Or give it another name."])
+            entry, = self.problems(files, twice(name, "a.c", first))
+            self.assertEqual(entry.remedy,
+                             f"{remedy} Or give it another name.")
 
     def test_a_definition_that_a_macro_makes_has_no_line(self):
         files = {"a.c": '#include "a.h"\nDEFINE(x);', "b.c": "DEFINE(x);",
                  "a.h": '#include "a.h"\n'}
-        entry, = self.account(files, twice("x", "a.c", "b.c")).needed
+        entry, = self.problems(files, twice("x", "a.c", "b.c"))
         self.assertEqual(entry.reason, "both lab/b.c and lab/a.c define x")
 
     def test_a_copy_is_not_blamed_for_the_loss_of_its_original(self):
@@ -90,6 +94,24 @@ class Remedies(unittest.TestCase):
         account = self.account(files, twice("f", "a.c", "a-old.c"))
         self.assertEqual(account.needed, [])
         self.assertRegex(account.notes()[0], r"^lab/a-old\.c was left out")
+
+    def test_a_file_is_needed_only_if_the_node_lacks_its_code(self):
+        error = "@/a.c:1:1: error: expected ';'\n"
+        stubs = {"main.c": SKELETON, "a.c": WRITTEN + "int"}
+        for files, work in ({"a.c": "int f(void) {"}, []), (stubs, ["start"]):
+            account = self.account(files, error, ["a.c"])
+            self.assertEqual(bool(account.build_log), bool(work))
+            self.assertEqual(
+                len(account.for_functions(["start"]).needed), len(work))
+            self.assertEqual(account.for_functions(["earlier"]).needed, [])
+
+    def test_what_only_a_scratch_file_lacks_is_no_error(self):
+        private = f"static int helper(void) {{ return 1; }}\n{WRITTEN}"
+        for call, errors in ("", 0), ("int y(void) { return f(); }", 1):
+            files = {"main.c": private + call,
+                     "a.c": "int f(void) { return helper(); }"}
+            account = self.account(files, UNDEFINED.replace("main.c", "a.c"))
+            self.assertEqual(len(account.needed), errors)
 
     def test_a_file_of_a_supplied_lab_is_not_in_the_account(self):
         output = twice("x", "util.c", "b.c").replace(LAB, "8-supplied", 1)

@@ -216,7 +216,9 @@ class Submissions(unittest.TestCase):
             "extern int level;\nint hidden(void), use(void);\n"
             "int use(void) { return level + hidden(); }\n")
         (self.stage / "other.c").write_text("\nstatic int hidden(void) { return 1; }\n")
-        self.assertCountEqual([entry.remedy for entry in self.build(SIM).needed], [
+        account = self.build(SIM)
+        self.assertEqual(account.needed, [])  # Nothing calls use().
+        self.assertCountEqual([entry.remedy for entry in account.entries if entry.remedy], [
             "Add `int level;` to one .c file, outside of any function.",
             "Delete `static` at labs/3-replication/other.c:2."])
 

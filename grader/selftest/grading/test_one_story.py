@@ -13,7 +13,9 @@ from unittest import mock
 from conclave import Method, encode_reply, encode_request
 from conclave.bugs import planted
 from conclave.common.defects import Defect
+from conclave.common.failure import Failure
 from conclave.common.literals import plain
+from conclave.language.client import describe_reply
 from conclave.course import discover
 from conclave.course.results import Grade, LabResult, Run, TestResult
 from conclave.engine import diagnose
@@ -69,6 +71,11 @@ class Lists(unittest.TestCase):
                 ("-> ['OK', [1], 'en", "-> 'OK', (1), 'en"),
                 ("[1, 2, ...", "1, 2, ...")):
             self.assertEqual(plain(text), shown)
+
+    def test_the_message_of_a_failure_keeps_its_lists(self):
+        failure = Failure(f"{[b'a']}", describe_reply([[], None]), hint="[1]")
+        self.assertEqual((failure.expected, failure.observed, failure.hint),
+                         ("['a']", "[[], nil]", "[1]"))
 
     def test_other_brackets_stay(self):
         for text in ("log[3] and f()[0]", "[frames 2, 4]", "the log [1 3]",

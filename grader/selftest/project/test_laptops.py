@@ -44,7 +44,7 @@ class Strays(Scratch):
             "labs/50-mine/lab.mk": "mine.app := apps/rpc-mine/*.c\n",
             "labs/51-bad-name/lab.mk": "bad-name.below := rpc\n",
             "handout/runtime/co.c": CODE,
-            "handout/runtime/co_backup.c": "int something_else;\n",
+            "handout/runtime/co_backup.c": "int another_thing;\n",
             "handout/runtime/co-extra.c": "int something_else;\n",
             "handout/apps/rpc/app.c": CODE,
             "handout/apps/rpc-mine/app.c": CODE,
@@ -92,17 +92,25 @@ class Strays(Scratch):
             self.assertIn(f"{self.top / copy} was left out because it is a "
                           f"copy of {self.top / original}.", " ".join(notes))
 
-    def test_a_collision_alone_does_not_make_a_copy(self):
-        self.write({
-            "handout/runtime/co-bak.c":
-                "int variable_1;\n" + CODE.replace("variable", "other"),
-            "my-tests/1-rpc/test3.py":
-                TEST.format("first") + TEST.format("new")})
-        self.assertCountEqual(strays.find(self.top), self.copies)
+    def test_the_compiler_says_whether_a_c_file_can_be_used(self):
+        for name, text, is_ignored in (
+                ("co-bak.c", "int variable_1;\n", True),
+                ("co-new.c", f"#ifdef DEBUG\n#endif\n{CODE}", True),
+                ("co-bak.c", f"#ifdef DEBUG\n{CODE}#endif\n", False),
+                ("co-bak.c", CODE.replace("int", "static int"), False),
+                ("co-bak.c", "int something_else;\n", True),  # It has moved.
+                ("co-bak.c", "an error", True),
+                ("co3.c", f"{CODE}an error", True),
+                ("co3.c", "an error in new work", False)):
+            path = self.top / "handout/runtime" / name
+            path.write_text(text)
+            self.assertEqual(bool(strays.original_of(str(path))), is_ignored,
+                             (name, text))
+            path.unlink()
 
     def test_make_ignores_them(self):
         for name in "Makefile", "grader/words.mk", "handout/older/older.mk", \
-                "grader/basics/strays.py":
+                "grader/basics/strays.py", "grader/basics/_c_copies.py":
             self.write({name: (ROOT / name).read_text()})
         self.write({"show.mk": "$(info $(FOLDERS) $(NODE) $(KIT_INCLUDES))",
                     "handout/runtime/co.h": "",

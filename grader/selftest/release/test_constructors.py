@@ -53,4 +53,5 @@ class Constructors(unittest.TestCase):
             self.assertEqual((taken.notes, taken.directory),
                              (["a", "b"], pathlib.Path()))
         taken = Taken({}, ROOT, "labs", [Entry("a.c", reason="It is odd")])
-        self.assertEqual((taken.notes, taken.directory), (["It is odd."], ROOT))
+        self.assertEqual((taken.notes, taken.directory),
+                         (["It is odd."], ROOT))
