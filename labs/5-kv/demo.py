@@ -178,7 +178,7 @@ _FIGURE_8 = Story("Figure 8", [
          "Node {rival} is back, and its entry has been replaced. That entry "
          "was never committed.",
          [logs_match("all"), committed("colour = blue", "rival")]),
-], nodes=5, is_exact=True)
+], nodes=5, is_exact=True, tab="Cluster")
 
 _DELAY_MS = 300
 _FAST = write_latency(0, _DELAY_MS)
@@ -201,7 +201,7 @@ _SLOW_DISK = Story("The slow disk", [
          "All disks are fast again, and so are the writes.", [_FAST]),
     Step("load 0", "Every acknowledged write has been read back.",
          [printed(".* were acknowledged; none was lost")]),
-], nodes=5, is_exact=True, needs_full_speed=True)
+], nodes=5, is_exact=True, needs_full_speed=True, tab="Chart")
 
 DEMO = LabDemo(
     what="a key-value store",

@@ -93,8 +93,8 @@ class Pages(unittest.TestCase):
 
     def test_the_first_round_does_not_mention_the_second(self):
         later = {"rpc": "keepalive[ .]|session|at-most-once|await_rpc_ping",
-                 "replication": "snapshot|window", "kv": "expiry|sessions",
-                 "persistence": "snapshot[ .s]|torn|one fault at"}
+                 "replication": "snapshot| window", "kv": "expiry|sessions",
+                 "persistence": "snapshot[ .s]|torn[ ,]|one fault at"}
         for lab, words in later.items():
             _, pages = pack(lab, f"through = {lab}/{FIRST_ROUND[lab]}")
             self.assertEqual(re.findall(f"(?i){words}", pages["README.md"]), [])

@@ -162,9 +162,36 @@ class Page(unittest.TestCase):
             self.press(key, code)
             self.browser.until(f"DATA.story.step === {step} && !DATA.story.is_running")
         self.assertEqual(self.browser.run(focused), leader)
+        self.assertEqual(access.out_of_sight(
+            self.browser, "#story p", "#story button", "#line"), [])
 
         self.demo.type("load 1")
         self.browser.until("tab === 'Chart'")
+        self.demo.type("story 1")
+        self.browser.until("tab === 'Cluster'")
+        self.demo.type("story stop")
+        self.browser.until("!DATA.story")
+        self.assertEqual(self.browser.run(
+            "take({now: clock.us, story: {text: '', step: 2, tab: 'Chart'}}); tab"),
+            "Chart")
+
+    def test_typing_a_command_triggers_no_shortcut(self):
+        page, first = self.browser, self.leader()
+        for clicked, command in ((None, "set colour blue"),
+                                 ('[data-key="h"]', "SET k 1"),
+                                 (f'.node[data-key="{first}"]', "@1 ping")):
+            if clicked:
+                page.click(clicked)
+            access.press(page, *command, "Enter")
+            self.demo.until(f"^> {command}")
+        access.press(page, "Escape")
+        # On macOS, Alt+k types another character.
+        page.do("Input.dispatchKeyEvent", type="keyDown", key="\u02da",
+                code="KeyK", modifiers=1)
+        self.demo.until(f"^node {first} is killed")
+        self.assertEqual(
+            [line[2:] for line in self.demo.said if line.startswith("> ")],
+            ["set colour blue", "heal", "SET k 1", "@1 ping", f"kill {first}"])
 
     def test_it_works_by_keyboard_and_zoomed(self):
         page, first = self.browser, self.leader()

@@ -152,6 +152,8 @@ class Playground(unittest.TestCase):
                       access.spoken(page))
         for window in (1366, 768), (1920, 1080):
             self.assertEqual(access.zoom_faults(page, *window), [])
+        self.assertEqual(access.out_of_sight(
+            page, "#caption", "#answers", "#back", "#next"), [])
         self.assertEqual(access.axe_violations(page), [])
 
     def test_the_pictures_colors_have_enough_contrast(self):

@@ -114,6 +114,14 @@ _TEXT_SIZES = """[...document.body.querySelectorAll("*")].map((element) => {
     hasText && element.checkVisibility() && (element.getScreenCTM?.().a ?? 1)
       * parseFloat(getComputedStyle(element).fontSize)];
 }).filter(([, size]) => size)"""
+_SEEN_ROWS = """((selector) => {
+  const element = document.querySelector(selector);
+  const {x, width, top, bottom, height} = element.getBoundingClientRect();
+  let seen = 0;
+  for (let y = top + .5; y < bottom; y++)
+    seen += element.contains(document.elementFromPoint(x + width / 2, y));
+  return [seen, height];
+})"""
 _FRAMES = """new Promise((done) => requestAnimationFrame(() =>
   requestAnimationFrame(() => requestAnimationFrame(done))))"""
 
@@ -198,6 +206,22 @@ def zoom_faults(browser, width, height):
     return found + [f"{name}: {size:.1f} becomes {2 * zoomed[name]:.1f}"
                     for name, size in normal.items()
                     if 2 * zoomed.get(name, size) < 1.5 * size - .01]
+
+
+def out_of_sight(browser, *selectors):
+    """The elements that are cut off or covered in a laptop's short window, or
+    at 200%. At least 80 pixels of the picture must be visible too."""
+    before = browser.run("[innerWidth, innerHeight]")
+    found = []
+    for size in (1093, 520), (960, 490), (683, 384):
+        browser.size(*size)
+        browser.run(_FRAMES)
+        for selector in (*selectors, "#picture"):
+            seen, height = browser.run(f"{_SEEN_ROWS}({selector!r})")
+            if seen < (80 if selector == "#picture" else height - 2):
+                found.append(f"{size}: {seen} of {height} rows of {selector}")
+    browser.size(*before)
+    return found
 
 
 def axe_violations(browser, selector="html"):

@@ -1,6 +1,6 @@
 // The playground's state and controls. A move appends a line to the scenario.
 
-import { guardFocus, hasShortcuts, setDisabled, shortcutSwitch, textSwitch } from "../../reports/page/access.js";
+import { fitSwitch, guardFocus, hasShortcuts, setDisabled, shortcutSwitch, textSwitch } from "../../reports/page/access.js";
 import { ask, setup, stepAt } from "./api.js";
 import { byId, control, dialog, make, shape } from "./dom.js";
 import { addAlert, draw, drawRefusal, positionsOf } from "./draw.js";
@@ -219,6 +219,7 @@ byId("save-form").onsubmit = (event) => {
 };
 document.addEventListener("keydown", onKey);
 document.querySelector("#setting-list h2")?.after(shortcutSwitch, textSwitch);
+byId("picture").before(fitSwitch);
 guardFocus();
 document.body.classList.toggle("recorded", Boolean(setup.steps));
 document.documentElement.className = window === window.top ? "alone" : "embedded";

@@ -29,8 +29,10 @@ export const shortcutSwitch = shortcuts.label;
 /** If they are off, only the keys of the focused control may act. */
 export const hasShortcuts = () => shortcuts.box.checked;
 
-/** The style sheet reads this checkbox. */
+/** The style sheets read these two checkboxes. */
 export const textSwitch = setting("as-text", "Show the picture as text", false).label;
+export const fitSwitch = setting("fit", "Whole picture", false).label;
+fitSwitch.id = "fit";
 
 /* ---- Announcements ------------------------------------------------------- */
 

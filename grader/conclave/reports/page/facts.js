@@ -84,6 +84,9 @@ function showStory() {
     part.querySelector("p").textContent = text;
     part.querySelector("output").textContent = `${step} of ${steps}`;
     setDisabled(part.querySelector("button"), Boolean(DATA.story.is_running));
+    /* A scenario starts on the picture, unless it names the tab that it speaks of. */
+    if (DATA.story.tab) showTabOfStory(DATA.story.tab);
+    else if (was || step === 0) showTabOfStory(firstTab());
   }
   if (was !== part.hidden) resize();
 }
