@@ -10,6 +10,8 @@ from .sources import Sources
 
 MAX_ERROR_ROWS = 20
 COLUMNS = 100
+_WARNINGS_HEADING = \
+    "Compiler warnings (they cost no points, but are often bugs):"
 
 _HEAD = re.compile(r"[^\s:][^:]*:\d+:(?:\d+:)? "
                    r"(?:fatal )?(?P<level>error|warning|note): ")

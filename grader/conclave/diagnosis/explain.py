@@ -90,8 +90,7 @@ def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
     if not compiled:
         return memory + last
     room = max(3, most - len(memory) - len(last) - 1)
-    return [*memory, "Compiler warnings (they cost no points, but are often "
-            "bugs):",
+    return [*memory, compiler._WARNINGS_HEADING,
             *compiler.first_that_fit(compiled, room, "warning"), *last]
 
 

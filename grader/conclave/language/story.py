@@ -36,6 +36,7 @@ class Step(NamedTuple):
     at_ms: float
     text: str
     fault: str  # the simulator's command, if it injects or ends a fault
+    is_check: bool = False  # it only says that a check has passed
 
 
 def last_faults(steps: Iterable[Tuple[str, str]]) -> List[str]:
@@ -98,6 +99,11 @@ class Story:
         self._started, self._scripted = [], []
         self._steps.append(Step(self.count - self._merged, now_ms, text, fault))
 
+    def _mark_as_check(self) -> None:
+        """Call it after add()."""
+        if not _is_quiet.get():
+            self._steps[-1] = self._steps[-1]._replace(is_check=True)
+
     def add_node(self, now_ms: float, node: int, is_scripted: bool) -> None:
         """Adds a node's first start or a scripted peer. Consecutive ones share
         a step."""
@@ -135,13 +141,15 @@ class Story:
         finally:
             _is_quiet.reset(before)
 
-    def _numbered(self, until_ms: float) -> Iterator[Tuple[str, str]]:
+    def _numbered(self, until_ms: float, has_checks: bool = True
+                  ) -> Iterator[Tuple[str, str]]:
         """(fault, line). A step that is repeated is one line."""
         for text, same in groupby((one for one in self._steps if one.at_ms <= until_ms),
                                   lambda one: one.text):
             first, *more = same
-            yield first.fault, (f"{first.number}. {plain(text)}"
-                                + f" ({len(more) + 1} times)" * bool(more))
+            if has_checks or not first.is_check:
+                yield first.fault, (f"{first.number}. {plain(text)}"
+                                    + f" ({len(more) + 1} times)" * bool(more))
 
     def faults(self, until_ms: float = math.inf) -> List[str]:
         """The lines that every shortened story should keep."""
@@ -151,6 +159,12 @@ class Story:
         """Every step that is a fault, with its line as its text."""
         return [step._replace(text=f"{step.number}. {plain(step.text)}")
                 for step in self._steps if step.fault]
+
+    def _routine(self, lines: Sequence[str], until_ms: float) -> List[str]:
+        """Those of lines() that only record a passed check or mark a gap."""
+        events = {line for _, line in self._numbered(until_ms, has_checks=False)}
+        events.update(text.strip() for _, text in self.conclusion)
+        return [line for line in lines if line not in events]
 
     def lines(self, until_ms: float = math.inf) -> List[str]:
         """The steps up to a time, and the conclusion. Of many similar steps, and

@@ -11,8 +11,15 @@ from .route import Step
 
 
 def lacking(progress: Progress, step: Step, blamed: str = "") -> List[Step]:
-    """As far as the code and the known verdicts show, in the route's order.
+    """As far as the known verdicts show, in the route's order.
     `blamed` is the directory of the lab that a report blames, if any."""
+    return [other for other in _doubtful(progress, step, blamed)
+            if progress.is_checked(other)
+            or not progress.code(other.folder).is_started]
+
+
+def _doubtful(progress: Progress, step: Step, blamed: str = "") -> List[Step]:
+    """Also has the unchecked steps with stubs, which may yet pass."""
     return [other for other in _needed(progress, step, blamed)
             if _problem(progress, other)]
 
@@ -28,7 +35,9 @@ def check_until_first(progress: Progress, step: Step,
                       ) -> None:
     """Runs checks of earlier labs until the first of lacking() is known."""
     steps = _needed(progress, step, blamed)
-    tried: Set[str] = set(progress.skipped)
+    tried: Set[str] = {other.id for other in steps
+                       if other.id in progress.skipped
+                       and not progress.is_unwritten(other)}
     while batch := _next_batch(progress, steps, tried):
         show_progress(f"checking your {batch[0].folder}; Ctrl-C skips this")
         args = [*(step.id for step in batch), "--world", "sim",

@@ -23,8 +23,9 @@ from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable, short_path
 from ..submissions import hunts
 from ..submissions.older import BadKit
-from . import (changes_page, check, choices, hint_page, model, model_page,
-               next_step, notices, puzzles, route, screen, task_page, terminal)
+from . import (_warnings, changes_page, check, choices, hint_page, model,
+               model_page, next_step, notices, puzzles, route, screen,
+               task_page, terminal)
 from .check import Outcome
 from .interactive import Interactive
 from .progress import Progress
@@ -233,7 +234,7 @@ def _check_all(session: Session) -> Sequence[str]:
         if watch.snapshot(progress.submission) == files:
             session.finish(job, outcome)
             if job == Job(EXPLAIN, [first]):
-                warnings = outcome.warnings
+                warnings = _warnings.lines(session)
         else:
             files = watch.settled(progress.submission)
             session.saved()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import List, Tuple
 
-from . import hint_page, screen, task_page
+from . import _short_page, hint_page, screen, task_page
 from .screen import BOLD, DIM, YELLOW, Line
 from .session import Session
 from .terminal import DEFAULT_SIZE
@@ -13,11 +13,13 @@ from .terminal import DEFAULT_SIZE
 AT_RESULT, AT_HINT = -1, -2
 _MIN_ROWS = 20
 _MIN_BODY_ROWS = 5
+_MIN_REPORT_ROWS = 16
 
 
-def is_small(rows: int, fixed_rows: int) -> bool:
+def is_small(rows: int, fixed_rows: int, shows_report: bool = False) -> bool:
     """In a small window, the header and the notices scroll with the page."""
-    return rows < _MIN_ROWS or rows - fixed_rows <= _MIN_BODY_ROWS
+    return rows < _MIN_ROWS or rows - fixed_rows <= (
+        _MIN_REPORT_ROWS if shows_report else _MIN_BODY_ROWS)
 
 
 class Window:
@@ -25,6 +27,7 @@ class Window:
 
     def __init__(self) -> None:
         self.top, self.height, self.width = 0, 1, 1
+        self.has_short_report = True  # or else the full one
 
     def task(self, session: Session, header: List[Line], notices: List[Line],
              scroll: int) -> Tuple[List[Line], int]:
@@ -33,8 +36,13 @@ class Window:
         prose = min(self.width, DEFAULT_SIZE[0])
         text = screen.fold([*header, *task_page.lines(session, prose),
                             *hint_page.lines(session, prose)], self.width)
-        result = screen.fold(screen.result(session), self.width)
-        own = screen.fold(screen.own_failure(session), self.width)
+        if self.has_short_report:
+            rows = self.height - len(notices)
+            result = _short_page.result(session, self.width, rows)
+            own = _short_page.own_failure(session, self.width, rows)
+        else:
+            result = screen.fold(screen.result(session), self.width)
+            own = screen.fold(screen.own_failure(session), self.width)
         has_news = result or own and session.passes
         news = result + own
         is_at_news = has_news and session.opens_on_report

@@ -40,18 +40,18 @@ class Exchange:
     def numbers(self) -> List[int]:
         return [one.n for one in (self.first, self.answer) if one]
 
-    def content(self) -> Tuple[str, str]:
+    def content(self, is_short: bool = False) -> Tuple[str, str]:
         """The name of the message, and the text after its receivers."""
         first, answer = self.first, self.answer
         if first.type not in _ANSWERS.values():
             return first.type, f" (call id {first.call_id})"
-        fields = fields_text(first)
+        fields = fields_text(first, is_short)
         if first.lost and not first.delivered_us:
             result = "lost"
         elif answer is None:
             result = "no PONG" if first.type == "PING" else "no reply"
         else:
-            result = fields_text(answer) or answer.type
+            result = fields_text(answer, is_short) or answer.type
             fate = reply_fate(first, answer)
             if fate and (answer.lost or not self.is_scripted):
                 result += f" ({fate})"
@@ -170,15 +170,24 @@ def _drop_earlier_streams(groups: Dict[Tuple[int, str, str], List[Exchange]],
             del groups[key]
 
 
-def _line(same: Sequence[Exchange]) -> str:
+def _line(same: Sequence[Exchange], is_short: bool = False) -> str:
     last = same[-1]
-    name, rest = last.content()
+    name, rest = last.content(is_short)
     nodes = sorted({one.first.to for one in same})
     return (f"{last.first.time_us / 1e6:.3f} s  node {last.first.frm} sends "
             f"{name} to {listed('node', nodes)}{rest}"
             + (f" (last of {len(same)})" if len(same) > len(nodes) else "")
             + f" [frame{'s' if last.answer else ''} "
               f"{', '.join(map(str, last.numbers))}]")
+
+
+def _short_lines(groups: Sequence[List[Exchange]]) -> List[str]:
+    """One line for each different message, in order, without needless fields.
+    Of two groups with the same message, the later one in `groups` is kept."""
+    different = {(same[-1].first.frm, same[-1].content()): same
+                 for same in groups}
+    ordered = sorted(different.values(), key=lambda same: same[-1].first.n)
+    return [_line(same, is_short=True) for same in ordered]
 
 
 def frames_in(text: str) -> Set[int]:
@@ -194,8 +203,15 @@ def message_of(line: str) -> str:
 
 def last_requests(frames: Sequence[Frame], scripted: Collection[int],
                   background: Collection[int], since_us: int) -> List[str]:
-    """Describes the last different requests to one scripted peer, which no
-    step describes. There are none unless that peer got the last new request of
+    return list(map(_line, _request_groups(frames, scripted, background,
+                                           since_us)))
+
+
+def _request_groups(frames: Sequence[Frame], scripted: Collection[int],
+                    background: Collection[int], since_us: int
+                    ) -> List[List[Exchange]]:
+    """The last different requests to one scripted peer, which no step
+    describes. There are none unless that peer got the last new request of
     all, and got it after `since_us`."""
     groups: Dict[Tuple[int, int, str], List[Exchange]] = {}
     last = None
@@ -210,7 +226,7 @@ def last_requests(frames: Sequence[Frame], scripted: Collection[int],
             groups[key] = [*groups.pop(key, []), exchange]
     if last is None or last.to not in scripted or last.time_us < since_us:
         return []
-    return [_line(same) for (to, _, _), same in groups.items()
+    return [same for (to, _, _), same in groups.items()
             if to == last.to][-MAX_LAST:]
 
 
@@ -218,7 +234,15 @@ def lines(frames: Sequence[Frame], cited: Collection[int],
           scripted: Collection[int], steps_us: Sequence[int],
           shown: Collection[int] = (), count: int = MAX_LAST,
           background: Collection[int] = ()) -> List[str]:
-    """Describes the cited exchanges and the last `count` others, in order.
+    return list(map(_line, _recent_groups(frames, cited, scripted, steps_us,
+                                          shown, count, background)))
+
+
+def _recent_groups(frames: Sequence[Frame], cited: Collection[int],
+                   scripted: Collection[int], steps_us: Sequence[int],
+                   shown: Collection[int], count: int,
+                   background: Collection[int]) -> List[List[Exchange]]:
+    """The cited exchanges and the last `count` others, in order.
     `shown` has the frames that another part of the report describes.
     `background` has the methods that an idle cluster calls too."""
     labs = {one for one in known_messages() if one not in _KITS
@@ -254,5 +278,4 @@ def lines(frames: Sequence[Frame], cited: Collection[int],
     if count and original and original.first.n not in shown and \
             all(same[-1] is not original for same in chosen):
         chosen.append([original])
-    return [_line(same) for same in
-            sorted(chosen, key=lambda same: same[-1].first.n)]
+    return sorted(chosen, key=lambda same: same[-1].first.n)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from typing import Any, Iterable, List, Sequence, Set, Tuple
+from typing import Any, Collection, Iterable, List, Sequence, Set, Tuple
 
-from .frames import OUTCOMES, Frame, field_texts, method_name
+from .frames import OUTCOMES, Frame, Method, field_texts, method_name
 
 SHOWN_LAST = 12       # kinds of frames in a report: those seen last
 _COMPARED = 5000      # the last frames: alike ones are counted among them
@@ -14,6 +14,8 @@ SHOWN_EVIDENCE = 8    # and the first ones of those that prove it
 _SHOWN_TERMS = 6      # of the entries in one message
 _NAMED = re.compile(r"\bframes? (\d+)")
 _LISTED = re.compile(r"[> ] *(\d+) +\d+\.\d+  ")
+_RAFT = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT,
+         Method.PRE_VOTE, Method.TIMEOUT_NOW)
 
 Timed = Tuple[float, str]
 
@@ -85,14 +87,14 @@ def describe(frame: Frame) -> str:
     return text + (f": {fields}" if fields else "") + _fate(frame)
 
 
-def exchange(request: Frame, frames: Sequence[Frame]) -> str:
+def exchange(request: Frame, frames: Sequence[Frame], is_short: bool = False) -> str:
     """A request as a step of a test, with its reply if that is among `frames`."""
     reply = next((one for one in frames if one.type == "REPLY" and
                   (one.stream, one.call_id) == (request.stream, request.call_id)), None)
-    fields = fields_text(request)
+    fields = fields_text(request, is_short)
     return (f"node {request.frm} sends {method_name(request.method)} to node "
             f"{request.to}{f' ({fields})' * bool(fields)} -> "
-            + (_fields(reply) if reply else "no reply yet"))
+            + (fields_text(reply, is_short) if reply else "no reply yet"))
 
 
 def reply_fate(request: Frame, reply: Frame) -> str:
@@ -105,19 +107,35 @@ def reply_fate(request: Frame, reply: Frame) -> str:
     return ""
 
 
-def fields_text(frame: Frame) -> str:
+def fields_text(frame: Frame, is_short: bool = False) -> str:
     """A frame's fields, without the request's time budget."""
-    return re.sub(r"^budget_ms \d+(, )?", "", _fields(frame))
+    omitted = _needless_fields(frame) if is_short else ()
+    return re.sub(r"^budget_ms \d+(, )?", "", _fields(frame, omitted))
 
 
-def _fields(frame: Frame) -> str:
+def _needless_fields(frame: Frame) -> List[str]:
+    """The fields of a Raft message that are unused, or that only repeat its
+    sender or its request."""
+    message = frame.msg
+    if message is None or frame.method not in _RAFT or message.get("outcome"):
+        return []
+    usual = {"leader": frame.frm, "candidate": frame.frm, "outcome": 0,
+             "conflict_index": 0, "conflict_term": 0}
+    if frame.request and frame.request.msg:
+        usual["term"] = frame.request.msg.get("term", -1)
+    if not message.get("success"):
+        usual["match_index"] = 0
+    return [name for name, value in usual.items() if message.get(name) == value]
+
+
+def _fields(frame: Frame, omitted: Collection[str] = ()) -> str:
     if frame.msg is None:
         return f"{frame.size} bytes" if frame.size else ""
     texts = field_texts(frame)
     return ", ".join(filter(None, (
         texts[name] if name in texts else _field(name, value)
         for name, value in frame.msg.items()
-        if name not in ("client", "sequence") or value)))
+        if name not in omitted and (name not in ("client", "sequence") or value))))
 
 
 def _field(name: str, value: Any) -> str:

@@ -12,7 +12,7 @@ record, the cell has both values.
 from __future__ import annotations
 
 import re
-from typing import Dict, List, Mapping, Optional, Sequence
+from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
 from ..language.scene import Scene
 from ..observed import raft_state
@@ -40,7 +40,15 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
     `extra` has a lab's own columns. Commit and applied indexes that are all 0
     are shown only if a leader has sent entries.
     """
-    extra = extra or {}
+    return _long_and_short(scene, moment, given, extra or {})[0]
+
+
+def _long_and_short(scene: Scene, moment: Moment,
+                    given: Mapping[int, Sequence[int]],
+                    extra: Mapping[str, Mapping[int, str]]
+                    ) -> Tuple[List[str], List[str]]:
+    """In the short table, nodes in the same state share a row, and the initial
+    logs are left out."""
     rows = []
     for node in scene.ids:
         row = _row(scene, moment, node)
@@ -48,7 +56,7 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
             rows.append(
                 {**row, **{name: extra[name].get(node, "") for name in extra}})
     if not any(row.get("term") for row in rows):
-        return []
+        return [], []
     used = {name for row in rows for name in row if row[name] not in _EMPTY}
     used.add("term")
     if "commit" in used or any(
@@ -62,14 +70,28 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
         used -= {"applied", "log"} if widest > _NARROW else {"applied"}
     columns = [name for name in (*_COLUMNS[:-1], *extra, _COLUMNS[-1])
                if name in used]
-    cells = [columns, *([_short(row.get(name, "")) for name in columns]
-                        for row in rows)]
+    cells = [[_short(row.get(name, "")) for name in columns] for row in rows]
+    return (_aligned([columns, *cells]) + _given_logs(given),
+            _aligned([columns, *_merged(cells)]))
+
+
+def _aligned(cells: Sequence[List[str]]) -> List[str]:
     widths = [max(map(len, column)) for column in zip(*cells)]
     lines = ["  ".join(map(str.ljust, line, widths)).rstrip()
              for line in cells]
     if any("*" in line for line in lines):
         lines[0] += _LEGEND
-    return lines + _given_logs(given)
+    return lines
+
+
+def _merged(rows: Sequence[List[str]]) -> List[List[str]]:
+    """Joins the rows that differ only in the node's id."""
+    ids: Dict[Tuple[str, ...], List[str]] = {}
+    for name, *values in rows:
+        node, space, remark = name.partition(" ")
+        ids.setdefault((space + remark, *values), []).append(node)
+    return [[",".join(nodes) + remark, *values]
+            for (remark, *values), nodes in ids.items()]
 
 
 def _short(text: str) -> str:

@@ -16,7 +16,10 @@ _LINE_END = re.compile(r" /(?= +(?:\w+ )?at )")  # between the lines
 _DID = ("at ", "freed at ", "allocated at ")  # what was done at a place
 # A file in a lab's folder.
 _STUDENTS = re.compile(r"\b\d+-\w+/[^/ ]+:\d+ \(")
-_DEFECT = re.compile(" /defect=(%s)(?= /|$)" % "|".join(Defect))
+_DEFECT = re.compile(" /defect=(%s)(?= /|<<|$)" % "|".join(Defect))
+# Addresses remain if the simulator could not look up their lines, for example
+# because the node has damaged the heap (grader/sim/world/places.h).
+_ADDRESSES = re.compile(r"<<[a-z]+:[0-9a-f,]+>>")
 
 
 class NodeEnd(enum.Enum):
@@ -61,7 +64,8 @@ class NodeEnd(enum.Enum):
 
 def lines_of(how: str) -> List[str]:
     """What happened, followed by the frames of its backtraces."""
-    return [line.strip() for line in _LINE_END.split(_DEFECT.sub("", how))]
+    text = _ADDRESSES.sub("", _DEFECT.sub("", how))
+    return [line.strip() for line in _LINE_END.split(text)]
 
 
 def in_words(how: str) -> str:

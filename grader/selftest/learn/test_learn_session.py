@@ -477,7 +477,8 @@ class Rounds(WithLabs):
         session = self.learn("rpc/0a")
         session.go_to(session.following())
         settle(session, self.passing)
-        self.assertIn("not written await_future", str(notices.status(session)))
+        self.assertIn("without a change to await_future",
+                      str(notices.status(session)))
 
     def test_the_stubs_failure_is_not_shown_for_the_first_save(self):
         session = main.start(self.labs)
