@@ -20,7 +20,7 @@ from . import shipped
 
 _LENGTH = 24      # tokens of one sequence
 # Students who follow the same recipes write much the same code, and the
-# shorter it is, the more often it is equal. docs/integrity.md has the rates.
+# shorter it is, the more often it is equal. docs/benchmarks.md has the rates.
 LEAST_COUNT = 250  # of equal sequences; lab 2 has more only from step 4c on
 _SHARE = 0.95
 _FILES_COUNT = 400  # if only some files of a lab are equal

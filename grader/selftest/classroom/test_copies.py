@@ -170,7 +170,7 @@ class AmongStudents(Results):
             self.assertEqual(bool(found), length == 27)
 
     def test_students_who_follow_the_recipes_get_no_note_but_copies_do(self):
-        """HONEST_CLASSES=N measures the rates in docs/integrity.md."""
+        """HONEST_CLASSES=N measures the rates in docs/benchmarks.md."""
         count = int(os.environ.get("HONEST_CLASSES", 0))
         size = 100 if count else 30
         for steps in [STEPS, *([step] for step in STEPS if count)]:
