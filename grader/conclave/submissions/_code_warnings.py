@@ -17,6 +17,7 @@ MAX_LINES = 12  # of each of the two lists
 _DIAGNOSTIC = re.compile(
     r"^(?P<path>[^\s:][^:\n]*):(?P<position>\d+(?::\d+)?): "
     r"(?P<level>warning|error): (?P<text>.*?)(?: \[-W[^\]]*\])?$", re.MULTILINE)
+_QUOTED = re.compile(r"'[^']*'")
 
 
 class Diagnostic(NamedTuple):
@@ -72,14 +73,14 @@ def _diagnostics(output: str, level: str, taken: Mapping[str, Taken]) -> Iterato
 
 
 def _listed(diagnostics: Sequence[Diagnostic], label: str) -> List[str]:
-    """One line for each text, so that a frequent one does not hide the others."""
-    places: Dict[str, List[str]] = {}
-    for place, text in dict.fromkeys(diagnostics):
-        places.setdefault(text, []).append(place)
+    """One line for each kind, so that a frequent one does not hide the others."""
+    kinds: Dict[str, List[Diagnostic]] = {}
+    for diagnostic in dict.fromkeys(diagnostics):
+        kinds.setdefault(_QUOTED.sub("", diagnostic.text), []).append(diagnostic)
     lines = []
-    for text, (first, *others) in places.items():
-        more = f" (first of {len(others) + 1} places)" if others else ""
-        lines.append(f"{first}: {label}: {text}{more}")
+    for first, *others in kinds.values():
+        more = f" (and {len(others)} like it)" if others else ""
+        lines.append(f"{first.place}: {label}: {first.text}{more}")
     if len(lines) > MAX_LINES:
-        lines[MAX_LINES - 1:] = [f"... and {len(lines) - MAX_LINES + 1} more"]
+        lines[MAX_LINES - 1:] = [f"... and {len(lines) - MAX_LINES + 1} more kinds"]
     return lines

@@ -9,7 +9,6 @@ from conclave.reports import timeline
 SLOW = 130
 # It is correct on every machine that the kit supports, but gcc 14 and clang 16 reject it.
 LIBERTIES = """
-struct errand { int peer; };
 static count;
 static void run_errand(struct errand *errand) { count += errand == NULL; }
 static void take(void *peer) { long id = peer; count += id; return count; }

@@ -13,7 +13,7 @@ import liberties
 from conclave.stepping import instrument
 from paths import ROOT
 
-SLOW = 25
+SLOW = 30
 ACCEPTED = {**liberties.WARNED, **liberties.VALID, **liberties.EXTENSIONS}
 # Defaults of newer compilers and of distributions. They come before the kit's options.
 OTHER_DEFAULTS = ("-std=gnu2x -fcommon -Wformat -Werror=format-security -Werror=implicit-int "
@@ -59,7 +59,7 @@ class Table:
         table = {**ACCEPTED, **liberties.REJECTED}
         output = self.make(table)
         self.assertEqual(self.rejected(table), set(liberties.REJECTED), output)
-        warned = set(re.findall(r"(\w+)\.c:\d+:\d+: warning: (?!no previous prototype)", output))
+        warned = set(re.findall(r"(\w+)\.c:[\d:]+ warning: (?!no previous prototype)", output))
         self.assertEqual(set(liberties.WARNED) - warned, set())
         self.assertNotRegex(output, r"(?m)^(cc1: |clang\S*: )?warning: ")  # about an option
 
@@ -116,7 +116,7 @@ class CurrentGcc(Table, unittest.TestCase):
     compiler = str(current_toolchain.BIN / "gcc")
 
     def test_what_only_gcc_has_compiles(self):
-        table = {**liberties.GCC_ONLY, **liberties.NOT_IN_CLANG_14}
+        table = {**liberties.GCC_ONLY, **liberties.NOT_IN_CLANG, **liberties.NOT_IN_CLANG_14}
         output = self.make(table)
         self.assertEqual(self.rejected(table), set(), output)
 

@@ -87,8 +87,10 @@ GCC_ONLY = {
     "declaration_after_label": "int pick(int n) { switch (n) { case 1: int m = 2; n = m; } "
                                "return n; }",
     "label_at_end": "void finish(void) { goto done; done: }",
-    "parameters_without_types": "int add(a, b);",
 }
+
+# gcc warns. No version of clang has a switch.
+NOT_IN_CLANG = {"parameters_without_types": "int add(a, b);"}
 
 # gcc and clang 15 or newer warn. clang 14 has no switch.
 NOT_IN_CLANG_14 = {
