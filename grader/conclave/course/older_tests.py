@@ -68,11 +68,12 @@ class OlderTests:
         for test in tests:
             is_kept = test.hidden or test.from_course or test.paid_earlier \
                 or not test.graded
-            if is_kept or test.name in points:
+            if is_kept or test._listed_name in points:
                 older.append(
                     dataclasses.replace(
                         test.for_kit(number),
-                        points=test.points if is_kept else points[test.name],
+                        points=test.points if is_kept
+                        else points[test._listed_name],
                         own_labs=test.own_labs
                         and (is_kept or Change.OWN_LABS_ARE_CHARGED.is_in(number)),
                         needs=tuple(name for name in test.needs
@@ -104,7 +105,7 @@ class OlderTests:
             return []
         known = self._lines(number, "checks").get(lab.name, {})
         return [check for check in lab.checks
-                if not (check.name in known or check.from_course)]
+                if not (check._listed_name in known or check.from_course)]
 
     def ordered(self, lab: Lab, tests: Sequence[Test]) -> List[Test]:
         """asked(), in the order that the kit had within each part. That order
@@ -113,7 +114,7 @@ class OlderTests:
         ranks = {name: rank for names in parts.values()
                  for rank, name in enumerate(names.split())}
         return sorted(self.asked(lab, tests),
-                      key=lambda test: ranks.get(test.name, len(ranks)))
+                      key=lambda test: ranks.get(test._listed_name, len(ranks)))
 
     def _points(self, number: str, lab: Lab) -> Mapping[str, int]:
         """By name. A test that is gone left its points to its successor."""

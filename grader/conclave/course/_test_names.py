@@ -1,0 +1,89 @@
+"""Tests that share a name.
+
+A new kit must not take a name from a course or a student. If their test has the
+name of one that the kit added after the lab's first release, theirs keeps the
+name, and the kit's gets spec._KIT_SUFFIX. The kit's test keeps its step, its
+seeds and its place in the lists of released kits.
+"""
+
+from __future__ import annotations
+
+import inspect
+import pathlib
+from dataclasses import replace
+from typing import TYPE_CHECKING, Iterable, List, Sequence, Set
+
+from ..common.tracebacks import place
+from . import releases
+from .spec import _KIT_SUFFIX, Lab, Test
+
+if TYPE_CHECKING:
+    from .discover import Course
+
+_OLDER = pathlib.Path(__file__).resolve().parents[3] / "handout" / "older"
+
+
+def resolved(course: Course, kit_packages: Sequence[str]) -> Course:
+    """Renames each test or check of the kit whose name a later test of `course`
+    has too. The kit's are defined in `kit_packages`. Other duplicates remain."""
+    tests = [*course.lab.checks, *course.tests]
+    names = [test.name for test in tests]
+    if len(set(names)) == len(names):
+        return course
+    for later, name in enumerate(names):
+        first = names.index(name)
+        if first == later or tests[first].name != name or not _was_free(course.lab, name) or \
+                tests[first].function.__module__.partition(".")[0] not in kit_packages:
+            continue
+        module = tests[later].function.__module__
+        for index, test in enumerate(tests[:later]):
+            if test.function.__module__ != module:
+                tests[index] = _with_suffix(test, name)
+        tests[later] = tests[later]._with(takes_kit_name=True)
+    count = len(course.lab.checks)
+    return replace(course, lab=replace(course.lab, checks=tuple(tests[:count])),
+                   tests=tuple(tests[count:]))
+
+
+def _was_free(lab: Lab, name: str) -> bool:
+    """Whether the first kit with this lab had no test of this name."""
+    for kit in releases.kits(_OLDER, "tests"):
+        ids: Set[str] = {line.split()[0] for line in releases.read(_OLDER, kit, "tests")
+                         if line.startswith(f"{lab.name}/")}
+        if ids:
+            return f"{lab.name}/{name}" not in ids
+    return False
+
+
+def _with_suffix(test: Test, name: str) -> Test:
+    """The test with the suffix wherever it mentions `name`."""
+    def renamed(other: str) -> str:
+        return other + _KIT_SUFFIX if other == name else other
+
+    return test._with(name=renamed(test.name), needs=tuple(map(renamed, test.needs)),
+                      behind=tuple(map(renamed, test.behind)))
+
+
+def lost_tests(courses: Iterable[Course]) -> List[str]:
+    """A warning for each test that a later function of its file has replaced."""
+    warnings = []
+    for course in courses:
+        for test in course.lab.with_checks(course.tests):
+            for line in test.replaces_lines:
+                code = inspect.unwrap(test.function).__code__
+                warnings.append(
+                    f"{place(code.co_filename, line)}: this test does not run and gives no "
+                    f"points, because line {code.co_firstlineno} defines "
+                    f"{test.function.__name__} again; rename one of the two functions")
+    return warnings
+
+
+def renamed_tests(courses: Iterable[Course]) -> List[str]:
+    """A note for each test of the kit that has given up its name."""
+    notes = []
+    for course in courses:
+        for test in course.lab.with_checks(course.tests):
+            if test.takes_kit_name:
+                notes.append(f"{course.lab.name}/{test.name} is an added test; the kit's test "
+                             f"of that name is called {test.name}{_KIT_SUFFIX}")
+    return notes
