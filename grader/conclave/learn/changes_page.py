@@ -83,7 +83,9 @@ def lines(session: Session, number: int, width: int = _WIDTH) -> List[Line]:
                   f"{checkpoint.title}", BOLD),
              *(Line(problem, YELLOW) for problem in _problems(session))]
     if changes:
-        return found + _diffs(session, changes, width)
+        older = max((saved.number for saved in session.history.store.intact()
+                     if saved.number < number), default=0)
+        return found + _diffs(session, changes, width, older)
     found += [Line(), Line(f"{_unchanged(session, checkpoint)}.")]
     if session.values or session.failed_step():
         found += [Line(), *_since_start(session, width)]
@@ -99,9 +101,9 @@ def _since_start(session: Session, width: int) -> List[Line]:
             *_diffs(session, changes, width)]
 
 
-def _diffs(session: Session, changes: Sequence[Change], width: int
-           ) -> List[Line]:
-    found = _values.introduction(session)
+def _diffs(session: Session, changes: Sequence[Change], width: int,
+           older: int = 0) -> List[Line]:
+    found = _values.introduction(session, older)
     for change in changes:
         state = " (new)" if change.old is None else \
             " (deleted)" if change.new is None else ""

@@ -151,8 +151,8 @@ class DiskHistory:
         elif what == "lost":
             self._lose(self.changes[node, int(words[0])], int(words[1]))
         elif what in ("put", "drop"):
-            size = int(words[1]) if what == "put" else 0
-            self._add_edit(_Replacement(time_us, node, words[0], size,
+            length = int(words[1]) if what == "put" else 0
+            self._add_edit(_Replacement(time_us, node, words[0], length,
                                         what == "drop"))
         elif what == "data":
             self._without_data[node].popleft().data = \
