@@ -58,7 +58,7 @@ class LostEntries:
 
     def telling_runs(self) -> List[List[LostEntry]]:
         """The consecutive entries with one fate that explain the failure: the
-        first whose writing failed, up to the subject, and the subject's own."""
+        first whose writing failed, and the subject's own."""
         runs: List[List[LostEntry]] = []
         for entry in self.entries:
             if runs and (runs[-1][-1].fate, runs[-1][-1].index + 1) == \
@@ -193,8 +193,8 @@ def _explain(run: FailedRun, recovery: _Recovery, effects: List[_Effect],
         entry.fate is Fate.UNKNOWN))
     crashes_us = [effect.time_us for effect in effects
                   if isinstance(effect, Crash)]
-    return LostEntries(recovery, since_us, entries, subject, faults, crashes_us,
-                       effects[-1] if recovery.is_copy else None)
+    return LostEntries(recovery, since_us, entries, subject, faults,
+                       crashes_us, effects[-1] if recovery.is_copy else None)
 
 
 def _undoing(effects: Sequence[_Effect], entry: Entry
@@ -203,7 +203,8 @@ def _undoing(effects: Sequence[_Effect], entry: Entry
     return [effect for effect in effects if isinstance(effect, (Crash, Sync))
             and effect.time_us >= entry.command.since_us
             and any(loss.change.time_us <= (entry.promised_us or 0)
-                    and loss.change.kind != "remove" for loss in effect.losses)]
+                    and loss.change.kind != "remove"
+                    for loss in effect.losses)]
 
 
 class _Fates:
@@ -218,7 +219,8 @@ class _Fates:
              if act.kind in (SNAPSHOT, RESTORE)), default=0)
         longest = sorted(promises.commands,
                          key=lambda command: -len(command.data))
-        wanted = [entry.command for entry in missing] + longest[:_MAX_WITNESSES]
+        wanted = [entry.command for entry in missing]
+        wanted += longest[:_MAX_WITNESSES]
         self._search = None
         if can_search(effects):
             self._search = DiskSearch(
@@ -249,7 +251,7 @@ class _Fates:
             return Fate.UNKNOWN, None
         is_undone = isinstance(copy.destroyed_by, (Crash, Sync))
         if copy.name.startswith(_KIT_FILES) and not is_undone:
-            return Fate.UNKNOWN, None  # The log was wrong before it was stored.
+            return Fate.UNKNOWN, None  # The log was wrong in memory.
         if copy.destroyed_by is None:
             return Fate.ON_DISK, copy
         if entry.index <= self._snapshot_index \

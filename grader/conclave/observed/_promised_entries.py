@@ -39,7 +39,8 @@ class Promises:
                    and frame.time_us <= until_us}
         requests = [frame for frame in run.frames
                     if frame.type == "REQUEST" and frame.to == node
-                    and frame.delivered_us and frame.delivered_us[0] < until_us]
+                    and frame.delivered_us
+                    and frame.delivered_us[0] < until_us]
         for request in sorted(requests, key=lambda frame: frame._arrival):
             try:
                 if request.method == Method.APPEND_ENTRIES:
@@ -95,9 +96,9 @@ class Promises:
             self._log[index].is_accepted |= bool(result.get("success"))
         for entry in self._log.values():
             entry.may_be_truncated |= entry.index > index
+            is_held = entry.is_accepted or entry.leader_term == args["term"]
             if reply and result.get("success") and entry.promised_us is None \
-                    and entry.index <= result["match_index"] \
-                    and (entry.is_accepted or entry.leader_term == args["term"]):
+                    and is_held and entry.index <= result["match_index"]:
                 entry.promised_us = reply.time_us
 
     def _install(self, request: Frame) -> None:

@@ -39,12 +39,13 @@ def _sentence(run: Sequence[LostEntry], lost: LostEntries) -> str:
         was, them, their = "were", "them", "their"
         first_name = f"entry {first.index}"
     if copy is None:
-        return f"{entries} {was} never written: no write contains {their} bytes"
+        return (f"{entries} {was} never written: no write contains {their} "
+                "bytes")
     place = f"in {copy.name} at offset {copy.offset}"
     cause = copy.destroyed_by
     if first.fate is Fate.NOT_RECOVERED:
-        return (f"{entries} {was} written, but recovery did not return {them}: "
-                f"{first_name} was {place}")
+        return (f"{entries} {was} written, but recovery did not return "
+                f"{them}: {first_name} was {place}")
     if cause is None:
         return f"{entries} reached the disk: {first_name} was {place}"
     if isinstance(cause, Change):

@@ -22,9 +22,10 @@ _AFTER_FAILURE = ("The test made a write or a sync fail. Check "
 # They replace advice about syncs. The keys are Evidence.entry_fate.
 _BY_FATE = {
     "not recovered": "Check where recovery stops reading, and whether the "
-                     "record there has the header and checksum that it expects.",
-    "destroyed": "Check where the next write begins, also after a restart, and "
-                 "when a file may be truncated, reused or removed."}
+                     "record there has the header and checksum that it "
+                     "expects.",
+    "destroyed": "Check where the next write begins, also after a restart, "
+                 "and when a file may be truncated, reused or removed."}
 # The rules whose own hints assume that a crash undid a write.
 _ABOUT_SYNCS = ("term-kept", "vote-kept", "durable", "power-cut", "one-view",
                 "term-durable")

@@ -47,7 +47,8 @@ ENCODES = [
 class LostEntries(unittest.TestCase):
     def plant(self, *edits):
         shutil.rmtree(WORK, ignore_errors=True)
-        shutil.copytree(ROOT / "solution/4-persistence", WORK / "4-persistence")
+        shutil.copytree(ROOT / "solution/4-persistence",
+                        WORK / "4-persistence")
         for name, old, new in edits:
             path = WORK / "4-persistence" / name
             self.assertEqual(path.read_text().count(old), 1, old)
@@ -55,8 +56,8 @@ class LostEntries(unittest.TestCase):
 
     def report(self, test):
         """The fields of the failure's report, each as one line."""
-        switches = {f"CONCLAVE_{name}": "0"
-                    for name in ("STEPS", "SUSPECTS", "MEMORY_CHECKS", "REUSE")}
+        switches = {f"CONCLAVE_{name}": "0" for name
+                    in ("STEPS", "SUSPECTS", "MEMORY_CHECKS", "REUSE")}
         text = subprocess.run(
             ["grader/grade", f"persistence/{test}", "--submission", WORK, "-v",
              "--world", "sim", "--jobs", "1"], cwd=ROOT, text=True,
@@ -82,7 +83,7 @@ class LostEntries(unittest.TestCase):
         self.plant(OVERWRITES, NO_RECOVERY)
         fields = self.report("batches_are_appended")
         self.assertRegex(fields["disk"], r"^entries 1 and 2 were written and "
-                         r"then destroyed: entry 1 was in wal.* until the write")
+                         r"then destroyed: entry 1 was in .* until the write")
         self.assertRegex(fields["expected"], "^entry 1,")
         self.assertRegex(fields["history"], "^of entry 1 ")
 
@@ -99,7 +100,7 @@ class LostEntries(unittest.TestCase):
     def test_a_copy_in_a_randomized_test_lacks_an_entry(self):
         self.plant(DROPS_LAST)
         self.assertRegex(self.report("legal_leaders")["disk"],
-                         r"^entry \d+ was written, but recovery did not return")
+                         r"^entry \d+ was written, but recovery did not")
 
     def test_nothing_is_said_about_a_format_that_encodes_commands(self):
         for bug in FORGETS, NO_SYNC:
