@@ -90,6 +90,10 @@ _NO_RESULT = ("SAWTERM", "GROUP.REMOVE", "RPC.CANCEL", "SERVICE.PAD",
               "SERVICE.GATE", "SERVICE.FORWARD", "SERVICE.REFUSE")
 _FUTURES = ("WARMUP.START", "WARMUP.AWAIT", "WARMUP.FUTURE")
 _PROPOSALS = ("PROPOSE", "ANSWER", "CONFIRM")
+# LOST stands for two results (handout/node/boot_refusal.c).
+_REFUSALS = {"MOVED": "PROPOSED_NOT_LEADER", "BUSY": "PROPOSED_BUSY",
+             "CLUSTERDOWN": "PROPOSED_NOT_LEADER",
+             "TOOLARGE": "PROPOSED_TOO_LARGE"}
 # The names of each enum's values, in the order of their numbers.
 _KV_KINDS = ("KV_DONE", "KV_NOTHING", "KV_NUMBER", "KV_VALUE", "KV_VALUES",
              "KV_WRONG_VERSION", "KV_NOT_A_NUMBER", "KV_TOO_LONG",
@@ -248,7 +252,7 @@ def result_text(words: Sequence[Word], reply: Any) -> Optional[str]:
                 return re.sub(pattern, text, reply.text)
         name, _, rest = reply.text.partition(" ")
         if head[0] in _PROPOSALS:  # The text is the app's, for its clients.
-            return f"error {_short(name)}"
+            return _REFUSALS.get(name, f"error {_short(name)}")
         if name in OUTCOMES.values():
             return (name + (" " if rest else "")
                     + _short(rest, '"' if rest else ""))

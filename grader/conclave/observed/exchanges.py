@@ -14,13 +14,14 @@ from typing import Collection, Dict, List, Optional, Sequence, Set, Tuple
 
 from .frames import Frame, Message, Method, known_messages, method_name
 from .history import listed
-from .listing import fields_text, reply_fate
+from .listing import _short_fields, fields_text, reply_fate
 
 MAX_LAST = 3         # exchanges, besides the cited ones
 MAX_CITED = 4
 _MAX_FRAMES = 2000   # the last ones, in which to look for recent exchanges
 _RECENT_STEPS = 6    # an exchange before so many steps is not recent
 _SAME_TIME_US = 50   # a step that is noted so soon after a reply describes it
+_LATE_US = 20_000    # from a request to a reply that gets its own time
 _ANSWERS = {"REPLY": "REQUEST", "PONG": "PING"}
 _FRAMES = re.compile(r" \[frames? (\d+(?:, \d+)*)\]")
 _CIRCUMSTANCES = re.compile(
@@ -45,18 +46,27 @@ class Exchange:
         first, answer = self.first, self.answer
         if first.type not in _ANSWERS.values():
             return first.type, f" (call id {first.call_id})"
-        fields = fields_text(first, is_short)
+        fields = _short_fields(first) if is_short else fields_text(first)
         if first.lost and not first.delivered_us:
             result = "lost"
         elif answer is None:
             result = "no PONG" if first.type == "PING" else "no reply"
         else:
-            result = fields_text(answer, is_short) or answer.type
+            result = _short_answer(first, answer) if is_short else \
+                fields_text(answer) or answer.type
             fate = reply_fate(first, answer)
             if fate and (answer.lost or not self.is_scripted):
                 result += f" ({fate})"
         return ("PING" if first.type == "PING" else method_name(first.method),
                 (f" ({fields})" if fields else "") + f" -> {result}")
+
+
+def _short_answer(request: Frame, answer: Frame) -> str:
+    """A line has the time of its request, which must not date a late reply."""
+    text = _short_fields(answer, request) or answer.type
+    if answer.time_us - request.time_us < _LATE_US:
+        return text
+    return f"at {answer.time_us / 1e6:.3f} s: {text}"
 
 
 def _exchanges(frames: Sequence[Frame], scripted: Collection[int] = ()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from typing import Any, Collection, Iterable, List, Sequence, Set, Tuple
+from typing import Any, Collection, Iterable, List, Optional, Sequence, Set, Tuple
 
 from .frames import OUTCOMES, Frame, Method, field_texts, method_name
 
@@ -91,10 +91,12 @@ def exchange(request: Frame, frames: Sequence[Frame], is_short: bool = False) ->
     """A request as a step of a test, with its reply if that is among `frames`."""
     reply = next((one for one in frames if one.type == "REPLY" and
                   (one.stream, one.call_id) == (request.stream, request.call_id)), None)
-    fields = fields_text(request, is_short)
+    fields = _short_fields(request) if is_short else fields_text(request)
+    result = "no reply yet"
+    if reply:
+        result = _short_fields(reply, request) if is_short else _fields(reply)
     return (f"node {request.frm} sends {method_name(request.method)} to node "
-            f"{request.to}{f' ({fields})' * bool(fields)} -> "
-            + (fields_text(reply, is_short) if reply else "no reply yet"))
+            f"{request.to}{f' ({fields})' * bool(fields)} -> {result}")
 
 
 def reply_fate(request: Frame, reply: Frame) -> str:
@@ -107,25 +109,25 @@ def reply_fate(request: Frame, reply: Frame) -> str:
     return ""
 
 
-def fields_text(frame: Frame, is_short: bool = False) -> str:
+def fields_text(frame: Frame) -> str:
     """A frame's fields, without the request's time budget."""
-    omitted = _needless_fields(frame) if is_short else ()
-    return re.sub(r"^budget_ms \d+(, )?", "", _fields(frame, omitted))
+    return re.sub(r"^budget_ms \d+(, )?", "", _fields(frame))
 
 
-def _needless_fields(frame: Frame) -> List[str]:
-    """The fields of a Raft message that are unused, or that only repeat its
-    sender or its request."""
+def _short_fields(frame: Frame, request: Optional[Frame] = None) -> str:
+    """Like fields_text(), but a Raft message loses the fields that are unused,
+    or that only repeat its sender or its request."""
     message = frame.msg
     if message is None or frame.method not in _RAFT or message.get("outcome"):
-        return []
+        return fields_text(frame)
     usual = {"leader": frame.frm, "candidate": frame.frm, "outcome": 0,
              "conflict_index": 0, "conflict_term": 0}
-    if frame.request and frame.request.msg:
-        usual["term"] = frame.request.msg.get("term", -1)
+    if request and request.msg:
+        usual["term"] = request.msg.get("term", -1)
     if not message.get("success"):
         usual["match_index"] = 0
-    return [name for name, value in usual.items() if message.get(name) == value]
+    omitted = [name for name, value in usual.items() if message.get(name) == value]
+    return _fields(frame, ["budget_ms", *omitted])
 
 
 def _fields(frame: Frame, omitted: Collection[str] = ()) -> str:

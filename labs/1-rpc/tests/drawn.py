@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from conclave import Cluster
+from conclave.common._difference import difference
 
 from .messages import Service
 from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin_all,
@@ -251,10 +252,10 @@ async def two_clients(c):
             operation = clients.asked[frame.call_id]
             first = told.setdefault(operation, reply)
             c.check(reply == first, observed=f"{short(reply)} in frame "
-                    f"{frame.n}", expected="every reply to sequence "
-                                           f"{operation[1]} of client "
-                                           f"{operation[0]} is the same: "
-                                           f"{short(first)}")
+                    f"{frame.n}{difference(first, reply)}",
+                    expected=f"every reply to sequence {operation[1]} of "
+                             f"client {operation[0]} is the same: "
+                             f"{short(first)}")
 
     adds: Told = {}
     for digit, (one, (method, _)) in enumerate(clients.operations.items()):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, List
 
+from conclave.common._difference import difference
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave.language._outages import BUDGET_MS, wait_out
 from .messages import Service
@@ -94,9 +95,8 @@ async def check_remembered(c: Any, seat: Seat, sequence: int,
     replies["a duplicate that arrived after the "
             "execution"] = await seat.call(Service.ECHO, **one)
     for who, reply in replies.items():
-        size = len(reply.get("body", b""))
         c.check(reply == answer, observed=f"{who} gets {short(reply)}"
-                + f" ({size} of {LONG_BYTES} bytes)" * (size > 100),
+                + difference(answer, reply),
                 expected=f"every request with sequence {sequence} gets the "
                          f"result of its one execution: {short(answer)}",
                 hint="Save every outcome with its complete reply. Only a "

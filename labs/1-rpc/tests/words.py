@@ -8,6 +8,7 @@ from typing import (Any, Awaitable, Callable, Dict, Iterator, List, Optional,
                     Sequence)
 
 from conclave import Failure, Frame, RespError, test
+from conclave.common._difference import difference
 from conclave.common.resp import encode_command
 from conclave.language.client import describe
 from conclave.language.peer import NoFrame
@@ -51,7 +52,7 @@ def check_answer(c: Any, reply: Any, wanted: Any, what: str,
                  hint: Optional[str] = None) -> None:
     """A command was answered just so; wanted may name an error."""
     good = failed(reply, wanted) if isinstance(wanted, str) else reply == wanted
-    observed = short(reply)
+    observed = short(reply) + difference(wanted, reply)
     if isinstance(wanted, str) and isinstance(reply, bytes):  # An error was wanted.
         observed = "OK" if reply == b"OK" else f"OK, with the reply {observed}"
     c.check(good and not (isinstance(reply, RespError)

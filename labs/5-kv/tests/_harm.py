@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Iterator, Sequence
 
 from conclave import Cluster
+from conclave.common._difference import difference
 from conclave.language.client import describe_reply
 from conclave.language.kv_history import kind_of
 
@@ -68,4 +69,5 @@ def check_value(c: Cluster, key: str, wanted: bytes, found: Any) -> None:
     c.check(found == wanted, violates=unsafe_if_wrong(c, wanted, found),
             expected=f"GET {key} returns {describe_reply(wanted)}, the last "
                      "value written",
-            observed=f"it returned {describe_reply(found)}")
+            observed=f"it returned {describe_reply(found)}"
+                     + difference(wanted, found))

@@ -11,6 +11,7 @@ import re
 from typing import Any, Iterator, List, NamedTuple, Optional
 
 from conclave import Cluster, RespError
+from conclave.common._difference import difference
 from conclave.common.resp import encode_command
 from conclave.language.client import describe, describe_reply
 from conclave.observed.key_history import subject_of
@@ -71,7 +72,8 @@ def _check(c: Cluster, node: int, before: Optional[bytes],
             subject=subject_of(read),
             expected=f"after {' and '.join(map(describe, commands[:-1]))}, "
                      f"{describe(read)} returns {describe_reply(wanted)}",
-            observed=f"node {node} returned {describe_reply(found)}")
+            observed=f"node {node} returned {describe_reply(found)}"
+                     + difference(wanted, found))
 
 
 async def check_stored_values(c: Cluster, node: int) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from conclave import Cluster, RespError, test
+from conclave.common._difference import difference
 from conclave.common.resp import encode_command
 from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe, describe_reply
@@ -154,7 +155,8 @@ class Drawn:
                 self.c, self._shows_wrong_value(words, wanted, reply)),
             subject=subject_of(words),
             expected=f"{describe(words)} returns {in_words(wanted)}",
-            observed=f"node {self.node} returned {describe_reply(reply)}")
+            observed=f"node {self.node} returned {describe_reply(reply)}"
+                     + difference(wanted, reply))
 
     def _shows_wrong_value(self, words: Words, wanted: Any,
                            reply: Any) -> bool:

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, Optional
 
 from conclave import Failure, test
+from conclave.common._difference import difference
 
 from . import _harm
 from .words import (ALONE, BRISK, TEXT, Deposed, Lead, in_one_reign,
@@ -41,7 +42,8 @@ async def holds(c: Any, client: Any, line: str, value: Optional[bytes]
     c.check(said == b"ERR_NOT_FOUND" if value is None else found == value,
             violates=_violates(c, value, said, found),
             expected=f"'{line[:60]}' returns {wanted}",
-            observed=f"{said!r} and {str(found)[:60]}", rule=TEXT)
+            observed=f"{said!r} and {str(found)[:60]}"
+                     + difference(value, found), rule=TEXT)
     return said
 
 

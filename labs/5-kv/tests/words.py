@@ -7,6 +7,7 @@ import itertools
 from typing import Any, Awaitable, Callable, Dict, List, Sequence, Union
 
 from conclave import APPLY, RESTORE, SNAPSHOT, Failure, RespError
+from conclave.common._difference import difference
 from conclave.language.client import describe
 
 from . import _harm
@@ -179,7 +180,8 @@ async def says(c: Any, whom: Whom, wanted: Any, *words: Any,
         check_answer(c, holds, reply, rule=rule, node=node,
                      violates=_harm.unsafe_if(c, is_harm),
                      expected=f"{shown} returns {str(wanted)[:60]}",
-                     observed=f"node {node} returned {str(repr(reply))[:80]}")
+                     observed=f"node {node} returned {str(repr(reply))[:80]}"
+                              + difference(wanted, reply))
     return reply
 
 
