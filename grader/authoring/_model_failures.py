@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import io
 import itertools
 import pathlib
 import shutil
@@ -29,10 +28,8 @@ from conclave.course.discover import Course
 from conclave.course.spec import SIM, Test
 from conclave.course.tasks import Task
 from conclave.engine import workers
-from conclave.engine.grading import Grading
-from conclave.engine.order import Order
+from conclave.engine._build import build_trials, order_for
 from conclave.engine.trial import Trial
-from conclave.reports.report import Report
 from conclave.submissions.build import build_word
 from conclave.worlds import sim_process
 
@@ -85,19 +82,16 @@ class Solutions:
         deadline_solution.write(root, course, {lab.folder: step}, solution)
         scratch = self._scratch / step.label  # It keeps this step's node.
         scratch.mkdir()
-        grading = Grading(Order(
-            root=root, all_labs=[other.lab for other in self._courses],
-            courses=[course], asked=[lab.name], folder=solution, flag="",
-            reference=True, seed=1, jobs=1, replay=False, stack=None,
-            json=None, junit=None, world=SIM, memory_checks=False),
-            Report(io.StringIO()), scratch)
-        grading.build()
-        if not grading.trials:
+        labs = [other.lab for other in self._courses]
+        order = order_for(root, labs, course, solution, reference=True,
+                          memory_checks=False)
+        build = build_trials(order, scratch)
+        if not build.trials:
             raise GraderError(f"the solution of {step.id} does not build:\n"
-                              + grading.grade.labs[0].runs[0].build_log)
+                              + build.grade.labs[0].runs[0].build_log)
         return {trial.spec.name: replace(trial, brief=True,
                                          seeds=min(trial.seeds, _SEEDS))
-                for trial in grading.trials}
+                for trial in build.trials}
 
 
 @contextlib.contextmanager

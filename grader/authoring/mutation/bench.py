@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import collections
 import functools
-import io
 import os
 import pathlib
 import resource
@@ -29,13 +28,11 @@ from conclave.common.failure import GRADER_ERROR, GraderError
 from conclave.course import inputs, tasks
 from conclave.course.discover import Course
 from conclave.course.results import TestResult
-from conclave.course.spec import SIM, Lab
+from conclave.course.spec import Lab
 from conclave.engine import workers
 from conclave.engine.explore import CRASHES
-from conclave.engine.grading import Grading
-from conclave.engine.order import Order
+from conclave.engine._build import build_trials, order_for
 from conclave.engine.trial import Trial
-from conclave.reports.report import Report
 from conclave.submissions.build import CHECKER, build_word
 from conclave.worlds import sim_process
 
@@ -84,20 +81,16 @@ class Bench:
             solution = kept / "solution"
             shutil.rmtree(solution, ignore_errors=True)
             deadline_solution.write(root, course, deadline.steps, solution)
-        grading = Grading(Order(
-            root=root, all_labs=labs, courses=[course],
-            asked=[course.lab.name], folder=solution, flag="",
-            reference=True, seed=1, jobs=1, replay=False, stack=None,
-            json=None, junit=None, world=SIM, memory_checks=False),
-            Report(io.StringIO()), scratch)
-        grading.build()
-        if not grading.trials:
-            raise GraderError(grading.grade.labs[0].runs[0].build_log or
+        order = order_for(root, labs, course, solution, reference=True,
+                          memory_checks=False)
+        build = build_trials(order, scratch)
+        if not build.trials:
+            raise GraderError(build.grade.labs[0].runs[0].build_log or
                               f"no selected test of {population.folder} runs "
                               "in the simulator")
-        self._runs = list(_runs_of(grading.trials, quick))
+        self._runs = list(_runs_of(build.trials, quick))
         self._code = {trial.name: self._code_of(trial) for trial in self._runs}
-        self._nodes = Nodes(grading.builder, course.lab, population.files)
+        self._nodes = Nodes(build.builder, course.lab, population.files)
         results = kept / f"results-{kit}.jsonl"
         for outdated in set(kept.glob("results-*")) - {results}:
             outdated.unlink(missing_ok=True)

@@ -27,7 +27,7 @@ from ..common.failure import GraderError
 from ..course.discover import Course, test_id, with_more_tests
 from ..course.spec import EXPLORATION, SIM, Test
 from ..engine import workers
-from ..engine.grading import Grading
+from ..engine._build import Build
 from ..engine.trial import Trial
 from ..language.cluster import Cluster
 from ..language.disk_settings import is_fault
@@ -224,8 +224,8 @@ class _Survey(hunt.Hunt):
     def _takes(self, bug: Planted, course: Course, test: Test) -> bool:
         return _is_scripted(test)
 
-    def _grade(self, catch: Catch, grading: Grading) -> None:
-        for trial in grading.trials:
+    def _grade(self, catch: Catch, build: Build) -> None:
+        for trial in build.trials:
             fired: Dict[_Site, bool] = {}
             result = workers.run(_watched(self.root, trial, fired))
             self._read(catch, [result], trial.seed)

@@ -29,8 +29,8 @@ from ..course._deadline_names import lab_argument
 from ..course.discover import Course
 from ..course.spec import HUNTING, SIM
 from ..engine import workers
+from ..engine._build import Build
 from ..engine.explore import CRASHES
-from ..engine.grading import Grading
 from ..engine.trial import Trial
 from ..reports.report import Report
 from . import armed_faults, hunt, statements
@@ -107,11 +107,11 @@ class Coverage(hunt.Hunt):
     def _shows_report(self, bugs: Sequence[Planted]) -> bool:
         return False
 
-    def _grade(self, catch: Catch, grading: Grading) -> None:
+    def _grade(self, catch: Catch, build: Build) -> None:
         lab = self.labs[catch.bug.stage]
-        marks = pathlib.Path(f"{grading.trials[0].proxy}.statements")
+        marks = pathlib.Path(f"{build.trials[0].proxy}.statements")
         marks.write_bytes(bytes(len(lab.places)))
-        for trial in _short_runs_first(grading.trials):
+        for trial in _short_runs_first(build.trials):
             self._read(catch, [workers.run(trial)], trial.seed)
             reached = {at for at, ran in enumerate(marks.read_bytes()) if ran}
             if self.options.quick and not lab.finding(reached).unexplained:

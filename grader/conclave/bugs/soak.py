@@ -35,7 +35,7 @@ from ..course.official import with_hidden
 from ..course.results import ON_REFERENCE, TestResult, replace_file
 from ..course.spec import EXPLORATION, HUNTING, SIM, Test
 from ..engine import workers
-from ..engine.grading import Grading
+from ..engine._build import Build
 from ..engine.trial import Trial
 from ..language.cluster import Cluster
 from ..reports.report import Report
@@ -80,7 +80,7 @@ class Soak(hunt.Hunt):
         return bool(bug.name.startswith(REFERENCE) or test.hidden
                     or self.options.public)
 
-    def _grade(self, catch: Catch, grading: Grading) -> None:
+    def _grade(self, catch: Catch, build: Build) -> None:
         is_reference = catch.bug.name.startswith(REFERENCE)
         secrets = self.options.secrets if is_reference \
             else self.options.variant_secrets
@@ -90,7 +90,7 @@ class Soak(hunt.Hunt):
         for count, seed in enumerate(self._secrets(catch.bug)):
             results = [
                 workers.run(_watched(trial, drawing))
-                for trial in grading.trials_from(seed)
+                for trial in build.trials_from(seed)
                 if count < secrets
                 or trial.name in drawing and seeds_run[trial.name] < wanted]
             if not results:

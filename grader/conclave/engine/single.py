@@ -16,8 +16,7 @@ from ..reports import timeline
 from ..reports.report import Report
 from ..stepping import page as stepping
 from ..submissions.build import NotBuilt
-from .grading import Grading
-from .order import Order
+from ._build import build_trials, order_for
 from .trial import run_sim
 
 
@@ -32,30 +31,26 @@ class SingleTest:
                  memory: Optional[pathlib.Path] = None):
         # As a course's test, it also runs with a kit that did not have it.
         course = Course(lab, (replace(test, from_course=True),))
-        self._grading = grading = Grading(Order(
-            root=root, all_labs=labs, courses=[course], asked=[lab.name],
-            folder=folder, flag="", reference=False, seed=seed, jobs=1,
-            replay=True, stack=stack, json=None, junit=None, world=SIM,
-            kit=kit, record_labs=lab.stages[1:], memory=memory),
-            report, scratch)
-        self.builder = grading.builder
-        self.builder.given = given
-        grading.build()
-        self._run, = grading.grade.labs[0].runs
-        if not grading.trials:
+        order = order_for(root, labs, course, folder, seed=seed, replay=True,
+                          stack=stack, kit=kit, record_labs=lab.stages[1:],
+                          memory=memory)
+        self._build = build = build_trials(order, scratch, report, given)
+        self.builder = build.builder
+        self._run, = build.grade.labs[0].runs
+        if not build.trials:
             raise NotBuilt(self._run.tests[0].observed, self._run.build_log)
-        self.trial = replace(grading.trials[0], replay="", trace=False,
+        self.trial = replace(build.trials[0], replay="", trace=False,
                              scripts=scratch)
 
     def debugger_page(self, test: Test) -> str:
         """Runs a test on this build, and returns the step debugger's HTML."""
-        scratch, grading = self.builder.run, self._grading
+        scratch, build = self.builder.run, self._build
         trial = replace(self.trial, spec=test, trace=True, html=scratch)
         page = scratch / timeline.file_name(trial.name, SIM, trial.stack)
         page.unlink(missing_ok=True)
         result = self._run.tests[0] = run_sim(trial)
         if not page.exists():
             raise GraderError(result.observed)
-        stepping.add(grading.order, grading.grade, self.builder, [trial],
+        stepping.add(build.order, build.grade, self.builder, [trial],
                      Report(io.StringIO()))
         return page.read_text(encoding="utf-8")

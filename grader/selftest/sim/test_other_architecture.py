@@ -17,11 +17,9 @@ from unittest import mock
 
 from conclave.common.failure import GraderError
 from conclave.course import discover
-from conclave.course.spec import SIM
 from conclave.engine import workers
-from conclave.engine.grading import Grading, Order
+from conclave.engine._build import build_trials, order_for
 from conclave.hunting import pack
-from conclave.reports.report import Report
 from conclave.submissions import architecture, reference
 from conclave.submissions.build import CHECKER, build_word
 from conclave.worlds import sim_process
@@ -62,15 +60,11 @@ class OtherArchitecture(unittest.TestCase):
         """The reference solution's trials, built for this machine."""
         run = self.work / course.lab.name
         run.mkdir()
-        grading = Grading(Order(
-            root=ROOT, all_labs=[one.lab for one in COURSES], courses=[course],
-            asked=[course.lab.name], folder=ROOT / "solution", flag="",
-            reference=True, seed=1, jobs=1, replay=False, stack=None,
-            json=None, junit=None, world=SIM, memory_checks=False),
-            Report(io.StringIO()), run)
-        grading.build()
+        build = build_trials(order_for(
+            ROOT, [one.lab for one in COURSES], course, ROOT / "solution",
+            reference=True, memory_checks=False), run)
         return [dataclasses.replace(one, seeds=1, brief=True)
-                for one in grading.trials[::1 if IS_FULL else 10]]
+                for one in build.trials[::1 if IS_FULL else 10]]
 
     def explore(self, node):
         return subprocess.run([self.sim, "explore", node, "seeds=3"],

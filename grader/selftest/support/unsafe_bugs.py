@@ -28,7 +28,7 @@ from conclave.course.discover import Course, test_id
 from conclave.course.results import OWN, TestResult
 from conclave.course.spec import SIM, Test
 from conclave.engine import workers
-from conclave.engine.grading import Grading
+from conclave.engine._build import Build
 from conclave.engine.trial import Trial, blank
 from conclave.reports.report import Report
 from paths import ROOT
@@ -133,14 +133,14 @@ class UnsafeHunt(hunt.Hunt):
               ) -> None:
         """Only code that does not build gets here."""
 
-    def _grade(self, catch: Catch, grading: Grading) -> None:
-        if grading.grade.labs[0].counted.compile_errors:
+    def _grade(self, catch: Catch, build: Build) -> None:
+        if build.grade.labs[0].counted.compile_errors:
             return
-        percent = grading.order.courses[0].lab.safety_percent
+        percent = build.order.courses[0].lab.safety_percent
         first = list(catch.bug.caught_by)
         rng = random.Random(catch.bug.name)
         for _ in range(self._secrets):
-            trials = grading.trials_from(rng.getrandbits(_SEED_BITS))
+            trials = build.trials_from(rng.getrandbits(_SEED_BITS))
             result = withholding(trials, first, percent)
             if result is None:
                 catch.results.append([])
