@@ -8,9 +8,8 @@ import unittest
 from dataclasses import replace
 from unittest import mock
 
-from conclave import cli
 from conclave.bugs import planted
-from conclave.command.options import parse
+from conclave.command._ordering import remembers_failures
 from conclave.common.failure import FAILED, GRADER_ERROR, PASSED
 from conclave.course import discover, kit
 from conclave.course.results import OWN
@@ -21,6 +20,7 @@ from conclave.engine.trial import Trial, blank
 from conclave.reports import explanation
 from conclave.reports.report import Report
 from paths import ROOT
+from resolved import settings_of
 from sim_world import reference
 
 COURSES = discover.load_all(ROOT / "labs", ["election"])
@@ -161,10 +161,10 @@ class Memory(WithMemory):
     def test_official_grades_and_their_replays_have_no_memory(self):
         replay = ["--replay", "election/swarm:1"]
         for args in [], ["--failed"], replay:
-            self.assertTrue(cli._remembers_failures(parse(args)))
+            self.assertTrue(remembers_failures(settings_of(*args)))
         for args in (["--official"], [*replay, "--processes"],
-                     ["--published-seeds", "file"], ["--sandbox", "auto"]):
-            self.assertFalse(cli._remembers_failures(parse(args)), args)
+                     ["--secret", "file"], ["--sandbox", "auto"]):
+            self.assertFalse(remembers_failures(settings_of(*args)), args)
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "needs solution/")

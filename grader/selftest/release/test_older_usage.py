@@ -1,7 +1,6 @@
 """What instructors and students did with a released kit still works: test
 files in its layout, relative paths, and its seeds."""
 
-import argparse
 import json
 import os
 import pathlib
@@ -9,12 +8,13 @@ import shutil
 import tempfile
 import unittest
 
-from conclave import cli
+from conclave.command import _ordering
 from conclave.common.failure import GraderError
 from conclave.course import discover, kit, official
 from conclave.submissions.older import Kits
 from paths import ROOT
 from release_lists import released
+from resolved import settings_of
 
 RELEASED = released("tests", "handout/older")
 SECRET = b"a secret that is long enough"
@@ -94,8 +94,9 @@ class TestFiles(Scratch):
 
 class Seeds(Scratch):
     def seeds(self, **given):
-        options = argparse.Namespace(**{"secret": None, "kit": None, **given})
-        return cli._first_seeds(options), options.kit
+        settings = settings_of(*(f"--{name.replace('_', '-')}={value}"
+                                 for name, value in given.items() if value))
+        return _ordering.first_seeds(settings), settings.plan.kit
 
     def test_a_secret_gives_the_seeds_that_the_named_kit_derived(self):
         path = self.top / "secret"
