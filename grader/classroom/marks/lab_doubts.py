@@ -8,8 +8,8 @@ from typing import Collection, Iterator, List, Sequence
 
 from basics import lab_names
 from conclave.common.failure import GraderError
-from conclave.course import (discover, frozen_tests, kit, official, own_labs,
-                             releases, syllabus)
+from conclave.course import (_test_names, discover, frozen_tests, kit, official,
+                             own_labs, releases, syllabus)
 from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
 from conclave.course.itinerary import Itinerary
@@ -26,6 +26,7 @@ def warnings(plan: CourseFile, courses: Sequence[Course],
     check, as official grading sees them. `lacking` is not_supplied()."""
     defined = {course.lab.name: course for course in courses}
     found = list(_unused_tests(plan, [course.lab.name for course in graded]))
+    found += _test_names.lost_tests(graded)
     for course in graded:
         found += _overridden_points(
             plan, defined.get(course.lab.name, course), course)

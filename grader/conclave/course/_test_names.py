@@ -11,7 +11,7 @@ from __future__ import annotations
 import inspect
 import pathlib
 from dataclasses import replace
-from typing import TYPE_CHECKING, Iterable, List, Sequence, Set
+from typing import TYPE_CHECKING, Iterable, List, Sequence
 
 from ..common.tracebacks import place
 from . import releases
@@ -48,8 +48,8 @@ def resolved(course: Course, kit_packages: Sequence[str]) -> Course:
 def _was_free(lab: Lab, name: str) -> bool:
     """Whether the first kit with this lab had no test of this name."""
     for kit in releases.kits(_OLDER, "tests"):
-        ids: Set[str] = {line.split()[0] for line in releases.read(_OLDER, kit, "tests")
-                         if line.startswith(f"{lab.name}/")}
+        ids = {line.split()[0] for line in releases.read(_OLDER, kit, "tests")
+               if line.startswith(f"{lab.name}/")}
         if ids:
             return f"{lab.name}/{name}" not in ids
     return False

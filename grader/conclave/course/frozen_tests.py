@@ -137,12 +137,13 @@ def _with_frozen_hidden(directory: pathlib.Path, archive: pathlib.Path,
     catches = directory / "catches"
     if not (path.is_file() and catches.is_file()):
         return frozen
-    known = {test.name for test in frozen.tests}
+    known = {test.name for test in frozen.tests if test.hidden}
     known.update(
         re.findall(rf" {course.lab.name}/(\w+)",
                    catches.read_text(encoding="utf-8")))
     if known.issuperset(_TEST_NAME.findall(path.read_text(encoding="utf-8"))):
         return frozen
     added = [test for test in discover.with_file(path, course, True).tests
-             if test.name not in known]
-    return Course(frozen.lab, (*frozen.tests, *added))
+             if test.hidden and test.name not in known]
+    return discover._with_distinct_names(
+        Course(frozen.lab, (*frozen.tests, *added)))

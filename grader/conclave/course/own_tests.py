@@ -85,8 +85,8 @@ def _add_file(course: Course, path: pathlib.Path, load: Loader) -> Course:
                          doc=test.doc or test.title)
                  for test in load(path, course.lab)]
         parts = {**course.lab.parts, PART: "your own tests (no points)"}
-        return discover.checked(path, Course(
+        return discover.checked(path, discover._with_distinct_names(Course(
             replace(course.lab, parts=parts),
-            (*course.tests, *tests))) if tests else course
+            (*course.tests, *tests)))) if tests else course
     except GraderError as error:
         raise BadOwnTest(str(error)) from None
