@@ -17,7 +17,7 @@ from typing import Any, Dict, List, Sequence, Tuple
 from conclave.bugs import armed_faults, planted
 from conclave.command import names
 from conclave.common.failure import PASSED, GraderError
-from conclave.course import discover, tasks
+from conclave.course import _test_names, discover, tasks
 from conclave.course.spec import SIM
 from skeleton import Skeletons
 
@@ -35,6 +35,8 @@ def check(root: pathlib.Path, name: str, options: Sequence[str]) -> bool:
         print(f"Regenerated labs/{changed}")
     with tempfile.TemporaryDirectory(prefix="cv-lab-") as directory:
         lab = _Lab(root, folder, options, pathlib.Path(directory))
+        for warning in lab.warnings:
+            print(f"warning: {warning}")
         for step in (lab.files, lab.solution, lab.skeleton, lab.steps,
                      lab.bugs, lab.variants, lab.faults):
             print(f"{step.__name__:<10}", end="", flush=True)
@@ -89,6 +91,7 @@ class _Lab:
         whole, = discover.with_more_tests(self._hidden, found, hidden=True)
         self._tests = {discover.test_id(lab, test): test
                        for test in lab.with_checks(whole.tests)}
+        self.warnings = _test_names.lost_tests([whole])
         self._courses = courses
         self._patches: List[planted.Planted] = []
 
