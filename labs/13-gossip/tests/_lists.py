@@ -51,3 +51,24 @@ async def lists_stay(c: Cluster, group: Sequence[int], seconds: int,
                 f"{waited_ms / 1000:g} s after the last step, {error}",
                 rule=LISTS)
     c.note(f"for {seconds} s, {claim}")
+
+
+async def lists_omit(c: Cluster, group: Sequence[int], dead: Sequence[int],
+                     seconds: int) -> None:
+    """Some nodes have just died. From LIMIT_S until `seconds` have passed, no
+    node of the group lists one of them."""
+    died_ms = c.now_ms()
+    await c.sleep(LIMIT_S * 1000)
+    claim = f"no node lists {listed('node', sorted(dead))} again"
+    while c.now_ms() < died_ms + seconds * 1000:
+        for node in group:
+            with c.story.quiet():
+                revived = set(await c.cmd(node, "ALIVE")) & set(dead)
+            if revived:
+                c.check(False, claim,
+                        f"{(c.now_ms() - died_ms) / 1000:.0f} s after the "
+                        f"last crash, node {node} lists "
+                        f"{listed('node', sorted(revived))}",
+                        rule=LISTS, node=node)
+        await c.sleep(2 * _POLL_MS)
+    c.note(f"for {seconds} s, {claim}")

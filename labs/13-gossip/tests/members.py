@@ -7,13 +7,15 @@ from conclave import test
 from conclave.common import wraps
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
-from ._lists import LISTS, lists_become, lists_stay
+from ._lists import LISTS, lists_become, lists_omit, lists_stay
 from ._model import LIMIT_S, Model, keep_links, slow_chain
 
 _PART = {"part": "C", "worlds": ("sim",), "rule": LISTS}
+_DELAY_MS = 200
+_WATCH_S = 270  # A simulated test may last 300 s.
 
 
-@test("A crashed node leaves every list, and stays off", points=3,
+@test("A crashed node leaves every list, and stays off", points=2,
       ids=[0, 3, 7, 15], **_PART)
 async def crash_noticed(c):
     """One node crashes. No client writes."""
@@ -97,6 +99,21 @@ async def distant_members(c):
         await lists_stay(c, writers, 3)
     finally:
         writing.cancel()
+
+
+@test("Old news never brings a dead node back", points=1, nodes=7,
+      needs="crash_noticed", **_PART)
+async def stays_dead(c):
+    """Two of seven nodes crash, and the others are watched for over four
+    minutes. Links are slow, so old news is always in flight."""
+    first, second, *others = c.rng.sample(c.ids, 7)
+    await c.link("*", "*", delay_ms=_DELAY_MS)
+    for victim in first, second:
+        await c.sleep(5000)
+        await c.kill(victim)
+    with c.hint("If a node forgets a dead member while a peer still spreads "
+                "old news about it, that news looks fresh."):
+        await lists_omit(c, others, [first, second], _WATCH_S)
 
 
 @test("A restarted node returns to every list", points=2,
