@@ -24,6 +24,7 @@ RECORDS = {course.lab.name: _new_work.of_kit(ROOT, course.lab.folder, None)
            for course in ALL_LABS
            if _new_work.path_of(ROOT, course.lab.folder).exists()}
 SAMPLED = "election", "kv"
+INFERRED = 10  # entries of each sampled lab
 CHAPTERS = [("kv", "1b", "2e"), ("kv", "2e", "6"), ("kv", "6", "12"),
             ("persistence", "2c", "7b"), ("persistence", "7b", "13f"),
             ("replication", "8e", "10c"), ("replication", "10c", "11")]
@@ -75,22 +76,33 @@ class Record(unittest.TestCase):
                 "NEW_TEST")
 
     def test_a_sample_agrees_with_the_reference_solution(self):
-        rng = random.Random(1)
+        rng, inferred_count = random.Random(1), 0
         for number, course in enumerate(ALL_LABS, 1):
             if course.lab.name not in (RECORDS if IS_FULL else SAMPLED):
                 continue
-            # The step before a test's own is always run, never inferred.
-            step, following = rng.choice(list(
-                zip(steps_of(course), steps_of(course)[1:])))
+            # The record ran each test at the step before its own. For most
+            # later tests, it inferred the result.
+            steps = steps_of(course)
+            at = rng.randrange(len(steps) - 2)
+            step = steps[at]
             directory = ROOT / "labs" / course.lab.folder
             labs = ALL_LABS[:number]
+            measured, inferred = [], []
+            for test in _model_failures.later_tests(ROOT, course, step):
+                distance = steps.index(tasks.step_of(directory, test)) - at
+                if distance == 1:
+                    measured.append(test)
+                elif distance not in _model_failures._DISTANCES:
+                    inferred.append(test)
+            inferred = rng.sample(inferred, min(len(inferred), INFERRED))
+            inferred_count += len(inferred)
             with _model_failures.solutions(ROOT, labs) as solution:
-                for test in _model_failures.later_tests(ROOT, course, step):
-                    if tasks.step_of(directory, test) == following:
-                        self.assertEqual(
-                            solution.fails(step, test.name),
-                            step.label in RECORDS[course.lab.name][test.name],
-                            f"{test.name} at {step.id}")
+                for test in measured + inferred:
+                    self.assertEqual(
+                        solution.fails(step, test.name),
+                        step.label in RECORDS[course.lab.name][test.name],
+                        f"{test.name} at {step.id}")
+        self.assertGreaterEqual(inferred_count, INFERRED)
 
     def test_the_search_finds_where_a_result_changes(self):
         for count, start, end in itertools.product((1, 5, 40), (0, 3, 11),
@@ -156,6 +168,34 @@ class Deadlines(unittest.TestCase):
                 ({"any_bytes"}, {"before", "several_keys", "after", "old"})):
             earned = points("kv", tests, failed)
             self.assertEqual(set(filter(earned.get, earned)), paid)
+
+    def test_one_failed_test_costs_no_points_of_another_step(self):
+        for lab, start, end in self.pairs():
+            tests = [test for test in between(lab, start, end) if test.points]
+            new = failed_at(lab, start) & {test.name for test in tests}
+            for failed in new if len(new) > 1 else ():
+                earned = points(lab, tests, {failed})
+                unpaid = [test.name for test in tests if not earned[test.name]]
+                self.assertEqual(unpaid, [failed], (lab, start, end))
+
+    def test_a_step_with_several_new_tests_needs_one_of_its_own(self):
+        tests = between("kv", "6", "12")
+        failed = {test.name for test in tests if test.pays_for == "kv/11"
+                  and test.name in failed_at("kv", "6")}
+        self.assertGreater(len(failed), 1)
+        earned = points("kv", tests, failed)
+        for test in tests:
+            wanted = 0 if test.pays_for == "kv/11" else test.points
+            self.assertEqual(earned[test.name], wanted, test.name)
+
+    def test_in_kit_1_14_a_step_follows_its_neighbor(self):
+        self.addCleanup(discover.load_all, ROOT / "labs", ["kv"])
+        kv = frozen_tests.load_all(ROOT, "1.14", ["kv"])[-1]
+        tests = second(kv, "through = kv/6", "through = kv/12", "kit = 1.14")
+        earned = points("kv", tests, {"no_op_awaited"})
+        self.assertEqual({test.pays_for for test in tests
+                          if earned[test.name] < test.points},
+                         {"kv/8", "kv/9a", "kv/9b"})
 
     def test_a_bug_that_fails_a_randomized_test_costs_only_that_test(self):
         tests = between("kv", "2e", "6")
