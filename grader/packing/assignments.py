@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 import textwrap
-from typing import Dict
+from typing import Dict, Optional
 
-from conclave.course import safety, scoring, tasks
+from conclave.course import safety, tasks
 from conclave.course.discover import HIDDEN_PART, Course
 from conclave.course.maximum import Maximum
 
@@ -137,30 +137,32 @@ def _with_question_points(text: str, graded: Course, number: int) -> str:
                         f"is worth {total.text('points')}")
 
 
-def safety_paragraph(course: Course) -> str:
+def safety_paragraph(course: Course, kit: Optional[str] = None) -> str:
     """The rule of the deduction, after an empty line; "" without one."""
     if not course.lab.safety_percent:
         return ""
-    text = scoring.safety_rule(course.lab.safety_percent).replace(
+    text = safety._condition(course).replace(
         "Safety:", "**Safety:**").replace(
         "safety rule", "safety [rule](../../docs/rules.md)")
     for subject, marked in (
             ("The safety tests",
              [test.name for test in safety.tests_of(course)]),
-            ("This lab's own safety rules",
-             [rule.name for rule in course.lab.rules if rule.safety])):
+            ("The safety rules", safety.rules_of(course.lab, kit))):
         if marked:
             names = ", ".join(f"`{name}`" for name in marked)
             text += f" {subject}: {names}."
-    return f"\n{textwrap.fill(text, 88, break_long_words=False)}\n"
+    text = textwrap.fill(text, 88, break_long_words=False,
+                         break_on_hyphens=False)
+    return f"\n{text}\n"
 
 
-def with_safety(text: str, graded: Course) -> str:
+def with_safety(text: str, graded: Course, kit: Optional[str] = None) -> str:
     """States the deduction as the course grades it. If the page has no such
     paragraph, it gets one before its first section."""
     place = _SAFETY.search(text) or re.search(r"(?=\n## )|\Z", text)
     assert place is not None
-    return text[:place.start()] + safety_paragraph(graded) + text[place.end():]
+    return text[:place.start()] + safety_paragraph(graded, kit) \
+        + text[place.end():]
 
 
 def with_official_points(text: str, original: Course, graded: Course) -> str:

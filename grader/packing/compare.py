@@ -6,13 +6,14 @@ import ast
 import functools
 import pathlib
 from collections import Counter
-from typing import Dict, List, NamedTuple, Optional, Sequence
+from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from basics import strays
 from conclave.course import (discover, frozen_archives, kit, releases, safety,
                              scoring, step_points)
+from conclave.course._kit_changes import Change
 from conclave.course.discover import Course
-from conclave.course.spec import SAFETY_SINCE, STEP_POINTS_SINCE, kit_order
+from conclave.course.spec import STEP_POINTS_SINCE, kit_order
 
 from .tracked import Trouble
 
@@ -25,6 +26,10 @@ _NEW_WORK = (
     f"Since kit {step_points.NEW_WORK_SINCE}, a later deadline with `through` "
     "pays for the tests that no earlier one paid for, and a step pays only "
     "for new work. The course file's key `kit` keeps the earlier rule.")
+_ANY_NEW_TEST = (
+    f"Since kit {Change.ANY_NEW_TEST_PAYS.first_kit}, a step without several "
+    "new tests pays once any new test of its deadline passes. The course "
+    "file's key `kit` keeps the earlier rule.")
 
 
 class _Entry(NamedTuple):
@@ -58,14 +63,20 @@ def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
     lines = lines or [f"In kits {old} and {new}, the tests' names and points "
                       "do not differ."]
     lines += _contents(root, courses, _number(old), _number(new))
-    if safety.is_in_kit(old) != safety.is_in_kit(new):
-        lines += safety_lines(courses)
+    lines += safety_lines([course for course in courses if _differs(
+        safety._introduced_by(course.lab.name), old, new)])
     if step_points.is_in_kit(old) != step_points.is_in_kit(new):
         lines.append(_STEP_POINTS)
     if step_points.pays_for_new_work(old) != \
             step_points.pays_for_new_work(new):
         lines.append(_NEW_WORK)
+    elif _differs(Change.ANY_NEW_TEST_PAYS, old, new):
+        lines.append(_ANY_NEW_TEST)
     return lines
+
+
+def _differs(change: Change, old: str, new: str) -> bool:
+    return change.is_in(old) != change.is_in(new)
 
 
 def _number(version: str) -> str:
@@ -129,13 +140,15 @@ def _without_docstrings(source: bytes) -> str:
 
 
 def safety_lines(courses: Sequence[Course]) -> List[str]:
-    labs: Dict[int, List[str]] = {}  # by percentage
+    labs: Dict[Tuple[str, int], List[str]] = {}  # by first kit and percentage
     for lab in (course.lab for course in courses if course.lab.safety_percent):
-        labs.setdefault(lab.safety_percent, []).append(str(lab.number))
-    return [f"Since kit {SAFETY_SINCE}, in lab {', '.join(numbers)}: "
+        since = safety._introduced_by(lab.name).first_kit
+        key = since, lab.safety_percent
+        labs.setdefault(key, []).append(str(lab.number))
+    return [f"Since kit {since}, in lab {', '.join(numbers)}: "
             f"{scoring.SAFETY_RULE.format(percent)}. The course file's "
             "safety_percent changes this."
-            for percent, numbers in labs.items()]
+            for (since, percent), numbers in labs.items()]
 
 
 def _change(was: Optional[_Entry], now: Optional[_Entry]) -> str:

@@ -106,7 +106,8 @@ class News:
         return [textwrap.fill(f"New rule for {', '.join(names)}: " + (
             f"{percent}% of the points earned is withheld until every safety "
             "test passes and no safety rule is violated. The assignment lists "
-            "the tests." if percent else "nothing is withheld for safety."),
+            "the tests and rules." if percent
+            else "nothing is withheld for safety."),
             99) for percent, names in labs.items()]
 
     def _of_starting_files(self, lab: str) -> List[str]:

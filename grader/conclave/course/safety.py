@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Dict, Optional, Sequence
 
-from . import raft_rules
+from . import raft_rules, scoring
 from ._kit_changes import Change
 from .discover import Course
 from .spec import EXPLORATION, Lab, Test
 
-# Rules that only a test can report.
-_NEWER_RULES = {"restarts": Change.RULE_RESTARTS, "damage-noticed": Change.RULE_DAMAGE_NOTICED}
+# The labs that got the deduction with Change.SAFETY_IN_ELECTIVES.
+_ELECTIVES = ("lease", "register", "failover", "membership", "sharding",
+              "transactions")
 
 
 def is_in_kit(version: Optional[str]) -> bool:
@@ -18,11 +19,18 @@ def is_in_kit(version: Optional[str]) -> bool:
     return Change.SAFETY_SHARE.is_in(version)
 
 
+def _introduced_by(lab: str) -> Change:
+    """The change that gave a lab of the kit its deduction."""
+    return Change.SAFETY_IN_ELECTIVES if lab in _ELECTIVES \
+        else Change.SAFETY_SHARE
+
+
 def runs_again(test: Test, version: Optional[str]) -> bool:
     """Whether a test that an earlier deadline has paid for can still cause the
     deduction. A randomized test does so only if it violates a safety rule."""
     is_randomized = test.kind == EXPLORATION and not test.hidden
-    return test.safety or is_randomized and Change.RANDOMIZED_TESTS_RUN_AGAIN.is_in(version)
+    return test.safety or is_randomized \
+        and Change.RANDOMIZED_TESTS_RUN_AGAIN.is_in(version)
 
 
 def percents(courses: Sequence[Course], chosen: Sequence[Course]
@@ -45,7 +53,15 @@ def tests_of(course: Course) -> Sequence[Test]:
 
 def rules_of(lab: Lab, version: Optional[str] = None) -> Sequence[str]:
     """The ids of the safety rules that hold in a lab, with a kit's tests."""
-    shared = raft_rules.safety_rules() if "election" in lab.stages else ()
-    absent = [name for name, change in _NEWER_RULES.items() if not change.is_in(version)]
-    return [*(name for name in shared if name not in (*lab.replaces, *absent)),
+    shared = raft_rules._safety_rules_in(lab.stages, version)
+    return [*(name for name in shared if name not in lab.replaces),
             *(rule.name for rule in lab.rules if rule.safety)]
+
+
+def _condition(course: Course) -> str:
+    """The sentence that tells students when a lab withholds its share."""
+    percent = course.lab.safety_percent
+    if tests_of(course):
+        return scoring.safety_rule(percent)
+    return (f"Safety: {percent}% of the points earned is withheld if a safety "
+            "rule is violated.")

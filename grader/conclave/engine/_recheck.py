@@ -179,7 +179,8 @@ def _with_shrunk_faults(trial: Trial, failure: Remembered, stem: pathlib.Path
     """These faults may never end, so progress is not checked."""
     path = stem.with_suffix(".shrunk")
     path.write_text(failure.shrunk)
-    checked = {"node-ends", failure.rule, *raft_rules.safety_rules()}
+    checked = {"node-ends", failure.rule,
+               *raft_rules.safety_rules(trial.spec.kit)}
     ignored = [rule for rule in raft_rules.known_to(trial.proxy)
                if rule not in checked or rule in explore.NEED_HEALING]
     # A history is checked at the end, and scripted peers wait for the node.

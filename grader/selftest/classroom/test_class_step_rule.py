@@ -68,6 +68,12 @@ class StepRule(Results):
         self.grade("bob", "1.14", package="1.13")
         self.assertIn("new work, but ada still had", self.said())
 
+    def test_a_rule_that_only_adds_points_needs_no_announcement(self):
+        self.grade("ada", "1.15", package="1.14")
+        self.assertNotIn("from a package", self.said())
+        self.grade("bob", "1.14")
+        self.assertIn("other steps, but bob still had", self.said())
+
     def test_the_table_for_questions_follows_the_assigned_ones(self):
         self.grade("ada", "1.14")
         (self.folder / "students/ada/answers").mkdir()
@@ -82,6 +88,30 @@ class StepRule(Results):
         self.write("course.ini", "[course]\nquestion_points = 9\n[lab rpc]\n")
         self.report()
         self.assertIn("Questions (9)", table.read_text())
+
+
+class ElectiveSafety(Results):
+    def grade(self, student, kit, package):
+        lab = one_lab("lease", [
+            one_test("lease/a", 48, 48, own=False),
+            one_test("lease/b", 0, 2, "failed", own=False,
+                     violated="one-store")])
+        if kit == "1.15":
+            lab["safety"] = {"percent": 15}
+        folder = self.put(student, [scoring.scored(lab, lab["tests"])],
+                          kit=f"{kit}+1234", options="lease, world sim")
+        (folder / "submission/KIT").write_text(f"kit {package}\n")
+        return " ".join(self.report().split())
+
+    def test_results_of_kit_1_14_keep_their_grades_but_do_not_mix(self):
+        self.assertIn("set kit = 1.14", self.grade("ada", "1.14", "1.14"))
+        self.assertIn("safety rule, but ada still had",
+                      self.grade("bob", "1.15", "1.15"))
+        self.assertEqual(self.finals(), {"ada": 48, "bob": 40})
+
+    def test_a_student_whose_package_lacks_the_deduction_is_named(self):
+        self.assertIn("but ada submitted from a package",
+                      self.grade("ada", "1.15", "1.14"))
 
 
 class NewWork(Results):

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, Callable, List, Sequence
 
 from conclave import Cluster, test
+from conclave.language import _harm
 from conclave.language._durations import check_prompt
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
@@ -14,8 +15,8 @@ from .controller import FIVE, all_is_done
 from .orders import Shard, asked, latest
 from .rules import newest
 from .words import (ALONE, HOUR_MS, ONES, all_have_left, ask, ask_together,
-                    carry, delete, freeze, install, key_in, map_of, move,
-                    refuses, says, word_of)
+                    carry, delete, freeze, _harm_of, install, key_in, map_of,
+                    move, refuses, says, word_of)
 
 _AWAY = "a redirect"
 _PHASES = {0: "SHARD_ABSENT", 1: "SHARD_SERVING", 2: "SHARD_FROZEN"}
@@ -37,7 +38,8 @@ async def _batch(c: Cluster, node: int, commands: Sequence[Sequence[Any]],
             else word_of(reply) or reply
         c.check(seen == one, node=node, observed=f"it returned {reply!r}",
                 expected=f"{describe(words)}, in a batch of {len(commands)}, "
-                f"returns {one if isinstance(one, str) else repr(one)}")
+                f"returns {one if isinstance(one, str) else repr(one)}",
+                violates=_harm_of(words[0], one, reply))
 
 
 @_step("1", "A", "Each command of a batch gets its own reply")
@@ -86,7 +88,8 @@ async def keys_move(c: Cluster) -> None:
         c.check(isinstance(found, list) and found[:2] == [value, version],
                 expected=f"the key of {len(key)} bytes has its value of "
                 f"{len(value)} bytes, and version {version}", node=3,
-                observed=f"GETM returned {found!r:.100}")
+                observed=f"GETM returned {found!r:.100}",
+                violates=_harm_of("GETM", [value, version], found))
 
 
 @_step("2", "B", "Each step of a move sets the shard's phase")
@@ -161,7 +164,8 @@ async def each_keeps_its_ttl(c: Cluster) -> None:
         c.check(0 <= life_ms - left_ms < 10_000 if life_ms else left_ms == -1,
                 expected=f"{key} has " + (f"a TTL of nearly {life_ms} ms"
                                           if life_ms else "no TTL (-1)"),
-                observed=f"PTTL returned {left_ms}", node=2)
+                observed=f"PTTL returned {left_ms}", node=2,
+                violates=_harm.if_value(left_ms))
 
 
 @_step("6", "B", "Repeated and late steps do no harm", seeds=3,

@@ -6,10 +6,11 @@ from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
 
 from conclave import Cluster, RespError
 from conclave.common.tolerance import TOLERANCE_MS
+from conclave.language import _harm
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import READS, SESSIONS_MAX, Model
 
-from .words import HOUR_MS, SERVED, ask, ask_together, key_in
+from .words import HOUR_MS, SERVED, ask, ask_together, _harm_of, key_in
 
 Command = Tuple[Any, ...]
 _OF_MANY = ("DEL", "MGET", "EXISTS")
@@ -34,11 +35,14 @@ def is_same(wanted: Any, reply: Any) -> bool:
 
 
 def check_same(c: Cluster, rule: str, what: str, wanted: Any, reply: Any,
-               why: str, hint: Optional[str] = None) -> None:
-    """A reply; or, where a word is wanted, how an error begins."""
+               why: str, hint: Optional[str] = None,
+               command: str = "") -> None:
+    """A reply; or, where a word is wanted, how an error begins. `command` is
+    for _harm_of."""
     c.check(is_same(wanted, reply),
             expected=f"{what} returns {wanted!r}: {why}",
-            observed=f"it returned {reply!r}", rule=rule, hint=hint)
+            observed=f"it returned {reply!r}", rule=rule, hint=hint,
+            violates=_harm_of(command, wanted, reply))
 
 
 class Keys:
@@ -105,7 +109,7 @@ class Keys:
                        pair and [pair.value, version],
                        reply, why or "an unchanged value keeps its version, "
                        "and a new value gets a higher one",
-                       hint or self.hint_at(node))
+                       hint or self.hint_at(node), command="GETM")
             self.check_life(key, left_ms, why, hint)
 
     def check_life(self, key: str, left_ms: Any, why: str,
@@ -125,7 +129,8 @@ class Keys:
             expected=f"PTTL {key} returns {wanted}: "
             f"{why or 'a key keeps its time to live'}", hint=hint or
             "Each key has its own TTL, or none. The remaining time in "
-            "milliseconds can need 64 bits.")
+            "milliseconds can need 64 bits.",
+            violates=_harm.if_value(left_ms))
 
     def why(self, key: str) -> Tuple[str, Optional[str]]:
         """Why a key is what it is; and a hint, if any."""
@@ -203,6 +208,7 @@ class Sessions(Keys):
             f"yet (used: {self.given})", observed=f"it returned {session!r}",
             rule=SERVED,
             hint="Use a new version as the session's number, so that the "
-                 "number is never reused.")
+                 "number is never reused.",
+            violates=_harm.if_value(session))
         self.given.append(session)
         self.store.begin(session)

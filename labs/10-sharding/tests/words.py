@@ -8,6 +8,7 @@ from typing import Any, List, Optional, Sequence
 
 from conclave import SNAPSHOT, RespError
 from conclave.common.resp import encode_command
+from conclave.language import _harm
 from conclave.language.client import describe, describe_reply, step_text
 
 from .rules import left_behind, never_came, newest
@@ -49,6 +50,16 @@ def word_of(reply: Any) -> str:
     return str(reply).split(" ", 1)[0] if isinstance(reply, RespError) else ""
 
 
+def _harm_of(command: str, wanted: Any, reply: Any) -> str:
+    """The argument `violates` for a command that must return `wanted`. Keys that
+    are left over do no harm, and neither does a version that is too high."""
+    if command == "DBSIZE" and isinstance(reply, int):
+        return "one-store" if reply < wanted else ""
+    if command == "GETM" and isinstance(wanted, list) and isinstance(reply, list):
+        return "one-store" if reply[0] != wanted[0] or reply[1] < wanted[1] else ""
+    return _harm.if_wrong(wanted, reply)
+
+
 async def ask(c: Any, node: int, *words: Any) -> Any:
     """A command to a node that is its whole group, once it leads."""
     reply: Any = None
@@ -86,7 +97,8 @@ async def says(c: Any, node: int, wanted: Any, *words: Any, rule: str = SERVED,
     reply = await ask(c, node, *words)
     c.check(not isinstance(reply, RespError) and reply == wanted, node=node,
             expected=f"{describe(words)} returns {wanted!r}",
-            observed=f"node {node} returned {reply!r}", rule=rule, hint=hint)
+            observed=f"node {node} returned {reply!r}", rule=rule, hint=hint,
+            violates=_harm_of(words[0], wanted, reply))
 
 
 async def refuses(c: Any, node: int, *words: Any, rule: str = SERVED,
@@ -96,7 +108,8 @@ async def refuses(c: Any, node: int, *words: Any, rule: str = SERVED,
     c.check(word_of(reply) in ("MOVED", "TRYAGAIN"), node=node,
             expected=f"node {node} does not serve the key of {describe(words)}, so it "
             "returns MOVED or TRYAGAIN",
-            observed=f"it returned {reply!r}", rule=rule, hint=hint)
+            observed=f"it returned {reply!r}", rule=rule, hint=hint,
+            violates=_harm.if_value(reply, "one-group"))
     return str(reply)
 
 

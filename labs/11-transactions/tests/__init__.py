@@ -23,7 +23,7 @@ LAB = Lab(
            "C": "coordinator failures, and progress",
            "D": "three groups of three nodes under faults"},
     elective=True, messages=MESSAGES,
-    rules=(rules.one_stamp, rules.one_by_one))
+    rules=(rules.one_stamp, rules.one_by_one, rules.in_order))
 
 # In the order of the parts.
 FILES = (shard, orders, coordinator, deaths, cancelled, at_once, progress,

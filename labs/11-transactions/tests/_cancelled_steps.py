@@ -12,7 +12,7 @@ from conclave_lab_10_sharding.words import ask, key_in, says, word_of
 from ._coordinator_steps import DEAD
 from ._steps import check
 from .messages import END
-from .words import SPREAD, sent, spread, votes_yes
+from .words import SPREAD, _if_committed, sent, spread, votes_yes
 
 _TOKEN_MS = 2000
 
@@ -28,7 +28,8 @@ async def _is_cancelled(c: Cluster, keys: List[str], why: str) -> None:
     c.check(word_of(reply) == "LOST", node=4,
             expected=f"the cancelled transfer returns LOST: {why}",
             observed=f"it returned {reply!r}",
-            hint="Return TRANSACTED_LOST whenever a wait returns CANCELLED.")
+            hint="Return TRANSACTED_LOST whenever a wait returns CANCELLED.",
+            violates=_if_committed(reply))
     check_prompt(c, fired_ms, "await_transaction")
 
 
@@ -54,7 +55,7 @@ async def end_cancelled(c: Cluster) -> None:
 
 
 @check("7b", "A cancelled coordinator does not guess the outcome",
-       about="one_by_one")
+       about=("one_by_one", "in_order"))
 async def outcome_unknown(c: Cluster) -> None:
     """The home shard commits, but its reply is lost, and the coordinator's
     token fires."""
@@ -70,7 +71,8 @@ async def prepare_cancelled(c: Cluster) -> None:
     await c.sleep(500)
     c.check(not any(step.rest[0] for step in sent(c, 4, END, SPREAD[0])),
             expected="a transaction commits only if all its shards voted Yes",
-            observed="node 4 asked the home shard to commit", node=4)
+            observed="node 4 asked the home shard to commit", node=4,
+            violates="one-store")
 
 
 @check("7c", "A refusal waits for the home shard's decision")

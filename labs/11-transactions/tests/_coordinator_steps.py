@@ -6,14 +6,15 @@ import asyncio
 from typing import Any, List, Optional
 
 from conclave import Cluster
+from conclave.language import _harm
 from conclave.language._durations import check_prompt
 from conclave_lab_10_sharding.words import ask, key_in, says, word_of
 
 from . import rules
 from ._steps import check
 from .messages import END, INQUIRE, PREPARE
-from .words import (CUT_MS, SPREAD, WRITER, _entries, asked, at_rest,
-                    becomes, commit, gets, sent, spread, transacting,
+from .words import (CUT_MS, SPREAD, WRITER, asked, at_rest, becomes, commit,
+                    _entries, gets, _if_committed, sent, spread, transacting,
                     until_sent, votes_yes)
 
 DEAD = 9901    # the writer of a coordinator that the test plays
@@ -39,7 +40,8 @@ async def one_shard(c: Cluster) -> None:
     await c.cut_one_way(4, 1)
     await c.sleep(1000)
     c.check(not task.done(), observed="it has returned",
-            expected="EXEC waits, because its End has not reached the shard")
+            expected="EXEC waits, because its End has not reached the shard",
+            violates=_harm.if_answered(task))
     await c.heal()
     await becomes(c, task, [1, 2], c.spec.rule)
     await gets(c, asked(c, 1, "MGET", *keys), "a read of the keys",
@@ -64,7 +66,8 @@ async def two_coordinators(c: Cluster) -> None:
         stamps += [step.stamp
                    for step in sent(c, node, PREPARE, SPREAD[0])[:1]]
     c.check(len(set(stamps)) == 2, observed=f"the IDs are {stamps}",
-            expected="nodes 4 and 5 send Prepares with different IDs")
+            expected="nodes 4 and 5 send Prepares with different IDs",
+            violates="one_stamp" if len(stamps) == 2 else "")
     c.check(min(stamps)[0] >= 1, observed=f"the IDs are {stamps}",
             expected="the counter of each ID is at least 1")
 
@@ -96,7 +99,8 @@ async def reads_the_outcome(c: Cluster) -> None:
     c.check(task.result() != [1, 2] or value == b"2", node=4,
             expected="EXEC succeeds only if the transaction has committed",
             observed=f"it returned [1, 2], but {key} is {value!r}",
-            hint="The reply to an End is the outcome, whatever you asked for.")
+            hint="The reply to an End is the outcome, whatever you asked for.",
+            violates="one-store")
 
 
 @check("7b", "A coordinator waits only for the home shard's End")
@@ -159,7 +163,8 @@ async def refused_anywhere(c: Cluster) -> None:
                            ["INCR", word])
         await c.until(task.done, what="EXEC returns")
         c.check(word_of(task.result()) == "ERR", observed=repr(task.result()),
-                expected="EXEC returns the error of INCR on a word")
+                expected="EXEC returns the error of INCR on a word",
+                violates=_if_committed(task.result()))
         await _hold(c, keys, None, None, None)
     await _without_middle(c, [["INCR", keys[0]], ["INCR", keys[1]],
                               ["CAS", words[2], 0, "new"]], None)
@@ -183,7 +188,8 @@ async def waits_for_locks(c: Cluster) -> None:
     task = transacting(c, 4, *(["INCR", key] for key in keys))
     await c.sleep(6000)
     c.check(not task.done(), expected="EXEC waits for the lock",
-            observed=f"it returned {task.done() and task.result()!r}")
+            observed=f"it returned {task.done() and task.result()!r}",
+            violates=_harm.if_answered(task))
     later = sent(c, 4, PREPARE, SPREAD[2])[len(earlier):]
     stamps = {step.stamp for step in later}
     c.check(len(stamps) == 1, expected="the waiting transaction keeps its ID",

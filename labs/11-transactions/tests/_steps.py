@@ -7,9 +7,10 @@ import struct
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from conclave import Cluster, test
+from conclave.language import _harm
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave_lab_10_sharding.cluster import CALM
-from conclave_lab_10_sharding.words import HOUR_MS, ask, key_in, says
+from conclave_lab_10_sharding.words import HOUR_MS, ask, _harm_of, key_in, says
 
 from .messages import _FORMAT, PREPARE
 from .words import (FIVE, GIVEN, HELD, WRITER, abort, asked, commit, end, gets,
@@ -36,7 +37,8 @@ async def _replies(c: Cluster, wanted: List[Any], counter: int,
     reply = await prepare(c, 3, counter, *commands, home=home)
     c.check(reply == wanted, observed=f"it returned {vote_text(reply)}",
             expected=f"the Prepare of transaction {counter} returns Yes with "
-            f"the replies {wanted!r}")
+            f"the replies {wanted!r}",
+            violates=_harm.if_wrong(wanted, reply))
 
 
 @check("1", "A Yes carries the replies, and its transaction can commit")
@@ -97,19 +99,22 @@ async def abort_restores(c: Cluster) -> None:
         c.check(isinstance(after, list) and after[:2] == before[key],
                 expected=f"{name(key)} has its old {_pair_text(before[key])}",
                 observed=f"it has the {_pair_text(after)}"
-                if isinstance(after, list) else f"GETM returned {after!r}")
+                if isinstance(after, list) else f"GETM returned {after!r}",
+                violates=_harm_of("GETM", before[key], after))
         left_ms = await ask(c, 1, "PTTL", name(key))
         c.check(2000 <= ttl_ms - left_ms < 10_000 if ttl_ms else left_ms == -1,
                 expected=f"{name(key)} expires " + (
                     f"in at most {ttl_ms - 2000} ms, and not much earlier"
                     if ttl_ms else "never (-1)"),
-                observed=f"PTTL returned {left_ms}")
+                observed=f"PTTL returned {left_ms}",
+                violates=_harm.if_value(left_ms))
     await says(c, 1, b"OK", "SET", key_in(4), "y")
     version = (await ask(c, 1, "GETM", key_in(4)))[1]
     c.check(version > highest, observed=f"it got version {version}",
             expected=f"the next write gets a version above {highest}",
             hint="An abort restores the versions of its keys, but not "
-            "last_version.")
+            "last_version.",
+            violates="one-store")
 
 
 @check("2a", "An aborted transaction's memory is freed")
@@ -184,7 +189,8 @@ async def refusal_alone(c: Cluster) -> None:
     c.check(str(reply).startswith(f"REFUSED {_NOT_A_NUMBER} "),
             expected="the vote is VOTE_REFUSED, followed by INCR's reply, "
             "whose kind is KV_NOT_A_NUMBER",
-            observed=f"the Prepare returned {vote_text(reply)}")
+            observed=f"the Prepare returned {vote_text(reply)}",
+            violates=_harm.if_value(reply))
     await gets(c, asked(c, 1, "MGET", first, last), "a read of the other keys",
                [None, None], c.spec.rule)
 
@@ -231,7 +237,8 @@ async def _watches(c: Cluster, counter: int, key: str, wanted: str) -> None:
     has_voted = isinstance(answer, bytes) and len(answer) > 1
     vote = _VOTES.get(answer[1]) if has_voted else None
     c.check(vote == wanted, observed=f"it returned {vote or repr(answer)}",
-            expected=f"shard 3 answers that Prepare with {wanted}")
+            expected=f"shard 3 answers that Prepare with {wanted}",
+            violates="one-store" if vote == "VOTE_YES" else "")
 
 
 @check("3", "A key that is only compared is locked too")
@@ -289,7 +296,8 @@ async def repeated_steps(c: Cluster) -> None:
             reply = await prepare(c, 3, counter, ["INCR", key], writer=writer)
             c.check(reply == [value], observed=vote_text(reply),
                     expected=f"each copy of the Prepare returns Yes with "
-                    f"{value}")
+                    f"{value}",
+                    violates=_harm.if_wrong([value], reply))
         await commit(c, 3, counter, writer=writer)
         for wish in ("ABORT", "COMMIT", "ABORT"):
             await end(c, 3, counter, wish, "COMMITTED", writer=writer)

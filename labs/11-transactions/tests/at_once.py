@@ -10,8 +10,8 @@ from conclave_lab_10_sharding.words import ALONE, key_in, move
 
 from .messages import END, PREPARE
 from .rules import UNTOLD, Stamp, sent
-from .words import (CUT_MS, ENDS, FIVE, HIGH, SPREAD, WHOLE, abort,
-                    asked, commit, gets, spread, transact, transacting,
+from .words import (CUT_MS, ENDS, FIVE, HIGH, SPREAD, WHOLE, abort, asked,
+                    commit, gets, _harm_of_exec, spread, transact, transacting,
                     until_sent, votes_yes)
 from .words import sent as sent_for
 
@@ -118,7 +118,8 @@ async def lives(c: Cluster, keys: Sequence[Key], refuses: bool, after_ms: int
     reply = await transact(c, 4, *commands)
     wanted = None if refuses else [1] * len(keys)
     c.check(reply == wanted, rule=WHOLE,
-            expected=f"EXEC returns {wanted}", observed=repr(reply))
+            expected=f"EXEC returns {wanted}", observed=repr(reply),
+            violates=_harm_of_exec(wanted, reply))
     home, name = keys[0][0], keys[0][1].encode()
     attempts = [told for _, step, told in sent(c) if name in step.rest
                 and (step.act, step.shard) == (PREPARE, home)]
@@ -130,7 +131,8 @@ async def lives(c: Cluster, keys: Sequence[Key], refuses: bool, after_ms: int
             "replied to an End",
             hint="Wait for the home shard's decision even if the transaction "
                  "was refused, unless the home shard itself refused the "
-                 "transaction.")
+                 "transaction.",
+            violates="" if refuses else "one_by_one")
 
 
 async def outlast_a_cut(c: Cluster, node: int) -> None:
@@ -156,7 +158,8 @@ async def outlast_a_cut(c: Cluster, node: int) -> None:
 
 @test("Concurrent transactions are each atomic despite failures",
       part="C", points=2, groups=FIVE, config={**ALONE, "lock_ms": 100},
-      worlds=("sim",), seeds=2, needs="all_or_nothing", about="one_by_one",
+      worlds=("sim",), seeds=2, needs="all_or_nothing",
+      about=("one_by_one", "in_order"),
       behind=("dies_anywhere", "asked_again"), rule=ENDS)
 async def many_at_once(c):
     """Clients find the locks of several dead coordinators, some of whose

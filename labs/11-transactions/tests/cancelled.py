@@ -7,7 +7,8 @@ from conclave.language._durations import check_prompt
 from conclave_lab_10_sharding.cancelled import DELAY_MS, deadlines
 from conclave_lab_10_sharding.words import ALONE, ask, key_in, word_of
 
-from .words import FIVE, SPREAD, WHOLE, spread, transact
+from .words import (FIVE, SPREAD, WHOLE, _harm_of_exec, _if_committed, spread,
+                    transact)
 
 
 @test("A cancelled transaction takes effect once or not at all", part="C",
@@ -32,7 +33,8 @@ async def cancelled_anywhere(c: Cluster) -> str:
         c.check(is_lost or reply == [4, 6], node=4, observed=repr(reply),
                 expected="the transfer returns LOST, or the balances 4 and 6",
                 hint="After a wait that returns CANCELLED, there is no vote "
-                     "and no decision to read. Return TRANSACTED_LOST.")
+                     "and no decision to read. Return TRANSACTED_LOST.",
+                violates=_harm_of_exec([4, 6], reply))
         if is_lost:
             check_prompt(c, fired_ms, "a transaction that returns LOST")
         await c.sleep(c.rng.choice((0, 500)))
@@ -44,7 +46,8 @@ async def cancelled_anywhere(c: Cluster) -> str:
                 observed=f"the transfer returned {reply!r}, and the balances "
                 f"are {seen!r}",
                 hint="A cancelled End may still reach the home shard. Send "
-                "the other shards only what the home shard has decided.")
+                "the other shards only what the home shard has decided.",
+                violates=_if_committed(seen))
         if not is_lost:
             break
     c.check(not is_lost, observed="it returned LOST",

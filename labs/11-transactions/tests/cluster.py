@@ -10,11 +10,12 @@ import asyncio
 from typing import Any, Callable, List
 
 from conclave import RespError, exploration, test
+from conclave.language import _harm
 from conclave_lab_10_sharding.cluster import CALM, THREE
 from conclave_lab_10_sharding.words import (ALONE, ask, key_in, move, says,
                                             word_of)
 
-from .words import FIVE, GONE, WHOLE, spread, transact
+from .words import FIVE, GONE, WHOLE, _harm_of_exec, spread, transact
 
 _SHARDS = (0, 5, 10, 15)
 _TOTAL = 400
@@ -81,7 +82,7 @@ async def bank(c):
         if values is not GONE and not isinstance(values, RespError):
             c.check(sum(map(int, values)) == _TOTAL, rule=WHOLE,
                     expected=f"the accounts add up to {_TOTAL}",
-                    observed=repr(values))
+                    observed=repr(values), violates="one-store")
 
     traders = Traders(c, 4, trade)
     for group in (1, 2, 3):
@@ -116,7 +117,8 @@ async def redis_words(c):
         seen = word_of(reply) or reply
         c.check(seen == wanted,
                 expected=f"{' '.join(map(str, words))} returns {wanted!r}",
-                observed=f"node 4 returned {reply!r}")
+                observed=f"node 4 returned {reply!r}",
+                violates=_harm_of_exec(wanted, reply))
 
     pairs = [word for key in keys for word in (key, "1")]
     await tells(b"OK", "MSET", *pairs)
@@ -144,4 +146,4 @@ async def redis_words(c):
     await tells(3, "DEL", *keys, "none")
     reply = await ask(c, 5, "MGET", *keys)
     c.check(reply == [None] * 3, expected="all three keys are deleted",
-            observed=repr(reply))
+            observed=repr(reply), violates=_harm.if_value(reply))

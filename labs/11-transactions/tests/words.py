@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, List, Optional, Sequence, Set, Tuple
 
 from conclave import Failure, RespError
+from conclave.language import _harm
 from conclave.language.calls import result_text
 from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
                                             move, word_of)
@@ -69,7 +70,8 @@ async def votes(c: Any, wanted: str, shard: int, counter: int,
             rule=SHARD,
             expected=f"shard {shard} answers the Prepare of transaction {counter} with "
             + (result_text(("TXN", "PREPARE"), RespError(wanted)) or f"VOTE_{wanted}"),
-            observed=f"it returned {vote_text(reply)}")
+            observed=f"it returned {vote_text(reply)}",
+            violates=_harm.if_value(reply))
 
 
 async def end(c: Any, shard: int, counter: int, wish: str, became: str,
@@ -78,7 +80,8 @@ async def end(c: Any, shard: int, counter: int, wish: str, became: str,
     reply = await ask(c, node, "TXN", "END", shard, counter, writer, wish)
     c.check(reply == became.encode(), rule=SHARD,
             expected=f"an End that asks for '{wish}' returns '{became}'",
-            observed=f"shard {shard} returned {reply!r}")
+            observed=f"shard {shard} returned {reply!r}",
+            violates=_harm.if_value(reply))
 
 
 async def commit(c: Any, shard: int, counter: int, node: int = 1,
@@ -89,6 +92,18 @@ async def commit(c: Any, shard: int, counter: int, node: int = 1,
 async def abort(c: Any, shard: int, counter: int, node: int = 1,
                 writer: int = WRITER) -> None:
     await end(c, shard, counter, "ABORT", "ABORTED", node, writer)
+
+
+def _if_committed(reply: Any) -> str:
+    """The argument `violates` for an EXEC whose results are known to be wrong.
+    An error or nil says that the transaction has no result."""
+    return "one-store" if isinstance(reply, list) else ""
+
+
+def _harm_of_exec(wanted: Any, reply: Any) -> str:
+    """The same for an EXEC or a single command that must return `wanted`."""
+    is_refused = reply is None and isinstance(wanted, list)
+    return "" if is_refused or wanted == GONE else _harm.if_wrong(wanted, reply)
 
 
 def asked(c: Any, node: int, *words: Any) -> "asyncio.Task[Any]":
@@ -105,7 +120,8 @@ async def gets(c: Any, task: "asyncio.Task[Any]", what: str, wanted: Any,
     c.note(f"{what} returns {reply!r}")
     c.check(not isinstance(reply, RespError) and reply == wanted, rule=rule,
             expected=f"{what} returns {wanted!r}",
-            observed=f"it returned {reply!r}", hint=hint)
+            observed=f"it returned {reply!r}", hint=hint,
+            violates=_harm_of_exec(wanted, reply))
 
 
 # ---- Coordinators ------------------------------------------------------------

@@ -38,7 +38,8 @@ async def promise_expires(c: Cluster) -> None:
     for term, after_ms in (3, 100), (9, PROMISE_MS - NEAR_MS):
         await until_ms(c, heard_ms + after_ms)
         await refused(c, three, term, f"node 1 heard from the leader "
-                      f"{after_ms} ms ago, whatever the wall clock shows")
+                      f"{after_ms} ms ago, whatever the wall clock shows",
+                      has_leader=term == 3)
     await c.jump_wall(1, -3 * voter.HOUR_MS)
     await until_ms(c, answered_ms + PROMISE_MS + NEAR_MS)
     await granted(c, three, 9, "the leader has been silent for longer than "
@@ -171,7 +172,8 @@ async def voters_are_down(c: Cluster) -> None:
     c.check(not await read.within(READ_MS) or await read.reply() != b"1",
             expected="one node of three has no lease", node=node,
             observed=f"node {node} answered a read",
-            hint="Count the majority among all of members_voters().")
+            hint="Count the majority among all of members_voters().",
+            violates="leased")
     read.drop()
 
 

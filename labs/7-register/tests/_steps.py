@@ -12,6 +12,7 @@ from typing import Any, Sequence
 
 from conclave import Cluster, coroutines, power_cut, test
 from conclave.common.tolerance import TOLERANCE_MS
+from conclave.language import _harm
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEWER, NO_COPY,
@@ -159,7 +160,8 @@ async def get_needs_a_majority(c: Cluster) -> None:
                 observed="it returned " + ("nil" if reply is None
                                            else repr(reply)),
                 hint="Half of the nodes are no majority, and a failed call is "
-                "no reply.")
+                "no reply.",
+                violates=_harm.if_value(reply))
         await _check_quiet(c, peers)
 
 
@@ -244,11 +246,13 @@ async def set_keeps_newer_copy(c: Cluster) -> None:
     await asked.gives(b"OK")
     c.check(any("x" in peer.cells for peer in peers), node=1, rule=MAJORITY,
             expected="after the SET, a majority has its value or a newer one",
-            observed="neither node 2 nor node 3 has any value")
+            observed="neither node 2 nor node 3 has any value",
+            violates="one-store")
     cell = await peers[0].read("x")
     c.check(cell.stamp >= (2**62, 7), node=1, rule=REPLICA,
             expected="node 1 keeps the value that it acknowledged, or a newer "
-            "one", observed=f"its copy is {shown(cell)}")
+            "one", observed=f"its copy is {shown(cell)}",
+            violates="replica_keeps")
 
 
 async def _stall_both_phases(c: Cluster, peers: Sequence[Replica],
@@ -284,7 +288,8 @@ async def set_failures(c: Cluster) -> None:
             expected="SET z 3 sends its value with one timestamp",
             observed=f"it used the timestamps {sorted(stamps)}",
             hint="A client can read the value with its first timestamp, and "
-            "overwrite it. A second timestamp would bring the value back.")
+            "overwrite it. A second timestamp would bring the value back.",
+            violates="one-store" if stamps else "")
 
 
 @_check("A Get fails in time if a majority cannot store its value",

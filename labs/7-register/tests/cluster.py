@@ -8,6 +8,7 @@ import asyncio
 from typing import Any
 
 from conclave import Clients, RespError, exploration, test
+from conclave.language import _harm
 from conclave.language._outages import Speed
 
 from .messages import LOCAL_READ, LOCAL_WRITE
@@ -64,7 +65,8 @@ async def _gives(c: Any, kv: Any, node: int, wanted: bytes, *words: str
             break
         await c.sleep(200)
     c.check(reply == wanted, expected=f"{' '.join(words)} returns {wanted!r}",
-            observed=f"node {node} returned {reply!r}", node=node)
+            observed=f"node {node} returned {reply!r}", node=node,
+            violates=_harm.if_value(reply))
 
 
 @test("Without a majority, requests fail and no data is lost", part="C",
@@ -86,7 +88,7 @@ async def no_majority(c):
         for words in (("GET", "x"), ("SET", "y", "rejected"))))
     c.check(all(isinstance(one, RespError) for one in replies),
             expected="with two of five nodes up, requests return CLUSTERDOWN or LOST",
-            observed=f"{replies!r}")
+            observed=f"{replies!r}", violates="one-store")
     for node in (2, 3, 5):
         await c.start(node)
     for node in c.ids:

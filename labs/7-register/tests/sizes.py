@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, Dict, List, Optional
 
 from conclave import Cluster, RespError, test
+from conclave.language import _harm
 from conclave.language.client import describe_reply
 
 from .words import MAJORITY
@@ -31,7 +32,8 @@ async def _reads(c: Cluster, values: Dict[bytes, Optional[bytes]]) -> None:
         reply = await _ask(c, "GET", key)
         c.check(reply == value, observed=describe_reply(reply),
                 expected=f"GET {key[:9]!r} returns {describe_reply(value)}, "
-                f"because {_running(c)}")
+                f"because {_running(c)}",
+                violates=_harm.if_value(reply))
 
 
 async def _writes(c: Cluster, values: Dict[bytes, Optional[bytes]], key: bytes,
@@ -70,4 +72,5 @@ async def any_size(c: Cluster) -> None:
                                           _ask(c, "SET", "x", "rejected")):
             c.check(isinstance(reply, RespError), observed=repr(reply),
                     expected=f"requests fail, because only {_running(c)}",
-                    hint="A majority of n nodes is n/2 + 1.")
+                    hint="A majority of n nodes is n/2 + 1.",
+                    violates="one-store")

@@ -33,7 +33,8 @@ async def requests_in_order(c: Cluster) -> None:
         c.check(taken == is_taken, node=2, rule=rule,
                 expected=f"node 2 {'accepts' if is_taken else 'rejects'} "
                 f"update {number}: {why}",
-                observed=f"node 2 {'accepted' if taken else 'rejected'} it")
+                observed=f"node 2 {'accepted' if taken else 'rejected'} it",
+                violates="held-by-all" if taken else "")
 
     await sends(first, state, True, "it carries a state")
     for _ in range(2):

@@ -35,7 +35,8 @@ async def unanswered(seat: Place, call: int, why: str,
     await seat.c.sleep(wait_ms)
     seat.c.check(outcome(seat, Method.EXECUTE, call) != 0,
                  expected=f"the request has no reply yet: {why}",
-                 observed="node 2 has replied with OK", node=2, rule=rule)
+                 observed="node 2 has replied with OK", node=2, rule=rule,
+                 violates="held-by-all")
 
 
 async def breaks_connection(seat: Place) -> None:
@@ -85,7 +86,8 @@ async def updates_sent(c: Cluster) -> None:
             c.check(msg["held"] < msg["number"], node=2,
                     expected="`held` is 0, or names an update that all "
                     "members have accepted",
-                    observed=f"update {msg['number']} has held {msg['held']}")
+                    observed=f"update {msg['number']} has held {msg['held']}",
+                    violates="rising")
 
 
 async def _second_update_arrives(c: Cluster, is_lost: bool) -> None:

@@ -68,7 +68,8 @@ async def returns(seat: Place, wanted: bytes, *request: Any, why: str,
     reply = (await seat.answer_to(await execute(seat, *request)))["answer"]
     seat.c.check(reply == wanted, node=2, rule=ONCE, hint=hint,
                  expected=f"the reply is {wanted!r}: {why}",
-                 observed=f"the reply is {reply!r}")
+                 observed=f"the reply is {reply!r}",
+                 violates="" if reply[:1] in (b"", b"-") else "one-store")
 
 
 @check("Heartbeats reach every peer, and carry the sender's incarnation",

@@ -11,6 +11,7 @@ import asyncio
 from typing import Any, Sequence
 
 from conclave import Clients, coroutines, exploration, test
+from conclave.language import _harm
 from conclave.language._outages import Speed
 
 from .causes import explained, not_accused
@@ -110,7 +111,8 @@ async def ask_twice(c: Any) -> None:
         again = await c.cmd(4, "REQ", session, number, *words)
         c.check(str(again) == str(first), rule=ONCE, observed=f"{again!r}",
                 expected=f"the retry of request {number} ({' '.join(map(str, words))}) "
-                f"gets the original reply, {first!r}", hint=_AGAIN)
+                f"gets the original reply, {first!r}", hint=_AGAIN,
+                violates="" if words[0] == "GET" else _harm.if_value(again))
     await says(c, 1, b"8", "GET", "twice", rule=ONCE)
     for node in (2, 3, 4):
         late, _ = await asyncio.gather(c.cmd(node, "REQ", session, 1, "GET", "twice"),
@@ -160,21 +162,24 @@ async def fast_restart(c):
                 expected=f"x is still 'mark {turn}'", observed=repr(value),
                 hint="No timeout has expired, so compare incarnations: the "
                      "restarted node is not the member that is listed in the "
-                     "view.")
+                     "view.",
+                violates=_harm.if_value(value))
         count = await kv.incr("n", 0)
-        c.check(count == turn, expected=f"n is {turn}", observed=repr(count))
+        c.check(count == turn, expected=f"n is {turn}", observed=repr(count),
+                violates=_harm.if_value(count))
     if c.proxy.name == "sim":
         await asyncio.gather(*(c.restart(node) for node in (2, 3, 4)))
         begun = c.now_ms()
-        reply = str(await c.cmd(1, "GET", "x"))
+        reply = await c.cmd(1, "GET", "x")
         lasted = c.now_ms() - begun
-        c.check(reply.startswith("LOST") and 4_900 < lasted < 10_000, node=1,
+        c.check(str(reply).startswith("LOST") and 4_900 < lasted < 10_000, node=1,
                 rule="labs/8-failover/server.h, await_group_execute: returns "
                 "RPC_TIMEOUT after GROUP_LIMIT_MS",
                 observed=f"after {lasted:.0f} ms: {reply}",
                 expected="GET returns LOST after five seconds, because no server has "
                 "the state",
-                hint="Use one deadline for all attempts.")
+                hint="Use one deadline for all attempts.",
+                violates=_harm.if_value(reply))
 
 
 @test("Falsely suspecting a server loses no requests", part="C",

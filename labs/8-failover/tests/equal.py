@@ -81,7 +81,8 @@ async def is_deposed(c: Cluster, monitor: Monitor, three: Place) -> None:
                      "the request",
             observed="node 2 replied although it is no longer a member",
             hint="The reply is in node 2's table, but no update has covered "
-                 "the request. A server that is not a member must not reply.")
+                 "the request. A server that is not a member must not reply.",
+            violates="held-by-all")
     three.holding, three.held = False, []
     await leads_after(monitor, three, TWO, updates)
 
@@ -124,4 +125,5 @@ async def repeats_own_updates(c: Cluster, waiting: Any) -> None:
                 f"{first['answer']!r}",
                 rule=ONCE,
                 hint="Every member must also remember the replies to reads "
-                "and errors.")
+                "and errors.",
+                violates="" if "GET" in request else "one-store")

@@ -7,6 +7,7 @@ import asyncio
 from typing import Any, Dict, List, Sequence, Set, Tuple
 
 from conclave import Cluster, test
+from conclave.language import _harm
 
 from .messages import Method, View, command
 from .drawn import DETECT_MS
@@ -113,11 +114,13 @@ class Group:
                     hint="Read view_now() again for each attempt, and allow "
                     "more time after a timeout. Check that concurrent "
                     "commands share no variables, and do not skip a suspected "
-                    "member.")
+                    "member.",
+                    violates=_harm.if_value(reply))
             ids = sorted(self.ids[command("GET", key)])
             c.check(len(ids) == 1, node=2, rule=AGAIN, observed=str(ids),
                     expected=f"all attempts of GET {key} use the same client "
-                    "ID and sequence number")
+                    "ID and sequence number",
+                    violates="one-store")
 
     async def serve_nobody(self) -> None:
         """No member answers. Views come and go, once there is a first one."""

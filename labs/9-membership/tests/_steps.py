@@ -7,6 +7,7 @@ import math
 from typing import Any, Callable
 
 from conclave import RESTORE, Cluster, Method, follow, leads, power_cut, test
+from conclave.language import _harm
 from conclave_lab_4_persistence.words import latest_life
 
 from .below import elects, serves, spare_waits
@@ -114,7 +115,8 @@ async def voters_are_counted(c: Cluster) -> None:
     c.check(c.log.reached(1) < removal, node=1,
             expected=f"entry {removal} is not committed: the voters are "
                      "[2, 3], and node 3 has not acknowledged it",
-            observed="node 1 applied it", hint=in_replication)
+            observed="node 1 applied it", hint=in_replication,
+            violates="voters-count")
 
 
 @_step("2", "A node campaigns as its current log says", **_FOLLOWER)
@@ -143,7 +145,9 @@ async def long_snapshot(c: Cluster) -> None:
     found = await members(c, 1), await c.cmd(1, "DBSIZE")
     c.check(found == ([1], 4), node=1,
             expected="the voters are [1], and there are 4 keys",
-            observed=f"the voters are {found[0]}, and there are {found[1]}")
+            observed=f"the voters are {found[0]}, and there are {found[1]}",
+            violates=_harm.if_wrong(4, found[1]) if found[0] == [1]
+            else "voters-of-log")
 
 
 @_step("3", "A chunk that the inner state machine rejects is not restored",
@@ -169,7 +173,8 @@ async def rejected_chunk(c: Cluster) -> None:
         c.check(not rejected, node=1,
                 expected="restore returns BAD_BYTES if inner->restore does",
                 observed="inner->restore failed, but restore returned OK",
-                hint="Return the inner function's result for every chunk.")
+                hint="Return the inner function's result for every chunk.",
+                violates="restore-failed")
 
 
 @_step("4a", "A leader makes one change at a time, and reports its outcome",

@@ -7,6 +7,7 @@ import asyncio
 
 from conclave import Clients, leads, test
 from conclave.common.resp import encode_command
+from conclave.language import _harm
 
 from conclave_lab_5_kv.words import BRISK, others
 
@@ -16,7 +17,8 @@ from .words import (EAGER, IN_FORCE, KEPT, MAY_LEAD, ROUNDS, TERM, Change,
 
 @test("Three nodes are replaced by two others",
       part="C", points=2, ids=[1, 2, 3, 4, 15],
-      spares=[4, 15], config=BRISK, about="one-change", rule=IN_FORCE)
+      spares=[4, 15], config=BRISK, about=("one-change", "caught-up"),
+      rule=IN_FORCE)
 async def grows(c):
     """Two nodes join concurrently while clients run. Then the three original nodes
     are removed and killed."""
@@ -169,7 +171,7 @@ async def two_and_one(c):
         value = await c.kv.client([left]).get("x")
     c.check(value == b"1",
             expected=f"node {left} returns the value that both nodes stored",
-            observed=repr(value), node=left)
+            observed=repr(value), node=left, violates=_harm.if_value(value))
 
 
 async def knows(c, node, wanted):
@@ -216,7 +218,7 @@ async def by_snapshot(c):
     value = await kv.get("key 7")
     c.check(value == b"x" * 100,
             expected="nodes 3 and 4 return the value that was written earlier",
-            observed=repr(value))
+            observed=repr(value), violates=_harm.if_value(value))
 
 
 @test("A node that is being removed can still be elected", part="C", points=2,
@@ -250,7 +252,8 @@ async def still_needed(c):
                   hint="The node must keep starting elections until its "
                        "removal is committed. That node has the longest log, "
                        "and the other nodes cannot win without its vote.")
-    c.check(served.result() == b"2", expected="x is 2", observed=repr(served))
+    c.check(served.result() == b"2", expected="x is 2", observed=repr(served),
+            violates=_harm.if_answered(served))
 
 
 @test("A new voter can get a vote from a node that missed the "
@@ -273,4 +276,4 @@ async def not_heard_of(c):
                 "candidate."):
         value = await c.kv.client([far, 3]).get("x")
     c.check(value == b"1", expected="the two remaining nodes return the stored value",
-            observed=repr(value))
+            observed=repr(value), violates=_harm.if_value(value))

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, FrozenSet, List, Optional, Sequence
 
 from conclave import Failure, Follower, Method, RespError, follow, leads
+from conclave.language import _harm
 from conclave.language._outages import BUDGET_MS
 
 from conclave_lab_5_kv.words import word_of
@@ -77,7 +78,7 @@ async def stands_in_vain(c: Any, seats: Sequence[Follower], why: str,
                 if len(one.appends) > had]
     c.check(not leads_to, expected=f"node 1 is not elected: {why}",
             observed="node 1 became the leader and sent AppendEntries",
-            rule=rule, node=1)
+            rule=rule, node=1, violates="voters-count")
 
 
 async def is_elected(c: Any, seats: Sequence[Follower], why: str,
@@ -174,7 +175,8 @@ class Change:
         done, _ = await asyncio.wait({self.task}, timeout=limit_s)
         self.c.check(not done, expected=f"MEMBER {self.words} waits: {why}",
                      observed=f"it returned {done and self.task.result()!r}",
-                     rule=rule, node=1)
+                     rule=rule, node=1,
+                     violates="" if rule == ROUNDS else _harm.if_answered(self.task))
 
     async def is_not_done(self) -> None:
         """Who asks for what is under way may wait, or be refused."""
@@ -182,7 +184,7 @@ class Change:
         self.c.check(not self.task.done() or self.task.result() != b"OK",
                      expected=f"a repeated MEMBER {self.words} does not return OK "
                      "before the change is committed",
-                     observed="OK", rule=ANSWERS, node=1)
+                     observed="OK", rule=ANSWERS, node=1, violates="one-store")
 
     async def is_refused(self) -> bool:
         """Whether the answer is BUSY: another change is under way."""
@@ -198,9 +200,12 @@ class Change:
         holds = f"-{word_of(reply)}" in wanted.split(" or ") \
             if isinstance(wanted, str) else reply == wanted
         told = wanted if isinstance(wanted, str) else wanted.decode()
+        # Node 1 is not the leader, or the change was lost.
+        is_unsure = ("MOVED" in told or "LOST" in told) and "SLOW" not in told
         self.c.check(holds, expected=f"MEMBER {self.words} returns {told}"
                      + (why and f": {why}"), observed=repr(reply), rule=rule,
-                     hint=hint, node=1)
+                     hint=hint, node=1,
+                     violates="one-store" if is_unsure and reply == b"OK" else "")
 
 
 def proposed(*seats: Follower) -> List[FrozenSet[int]]:

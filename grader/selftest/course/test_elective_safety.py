@@ -1,0 +1,224 @@
+"""The electives withhold the share for safety for harm, and only for harm."""
+
+import ast
+import asyncio
+import json
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+from conclave import RespError
+from conclave.bugs import planted
+from conclave.course import discover, frozen_tests, raft_rules, safety
+from conclave.language import _harm
+from packing import assignments
+from paths import ROOT
+
+SLOW = 25
+COURSES = {
+    course.lab.name: course for course in discover.load_all(ROOT / "labs")
+}
+WITH_SHARE = {
+    name: course
+    for name, course in COURSES.items()
+    if course.lab.safety_percent
+}
+
+
+def marked_rules(folder):
+    """The rule ids in the arguments `violates` of a lab's tests."""
+    known = {
+        rule
+        for course in WITH_SHARE.values()
+        for rule in safety.rules_of(course.lab)
+    }
+    found = set()
+    for path in (ROOT / "labs" / folder / "tests").glob("*.py"):
+        for node in ast.walk(ast.parse(path.read_text())):
+            if isinstance(node, ast.keyword) and node.arg == "violates":
+                found.update(
+                    part.value
+                    for part in ast.walk(node.value)
+                    if isinstance(part, ast.Constant) and part.value in known
+                )
+                if isinstance(node.value, ast.Constant):
+                    found.add(node.value.value)
+    return found
+
+
+class Replies(unittest.TestCase):
+    def test_only_a_wrong_value_shows_harm(self):
+        error = RespError("LOST try again")
+        for wanted, reply, is_harm in (
+            (b"new", b"old", True),
+            (b"new", None, True),
+            (7, 14, True),
+            ("NOSESSION", 1, True),
+            ([1, 2], [1, 3], True),
+            (b"new", b"new", False),
+            (b"new", error, False),
+            ("CLUSTERDOWN", error, False),
+            ([1, 2], [1, error], False),
+            ([1, 2], [], False),
+        ):
+            self.assertEqual(
+                _harm.if_wrong(wanted, reply),
+                "one-store" if is_harm else "",
+                (wanted, reply),
+            )
+
+    def test_only_an_early_success_shows_harm(self):
+        loop = asyncio.new_event_loop()
+        self.addCleanup(loop.close)
+        tasks = waiting, cancelled, broken, refused, answered = [
+            loop.create_future() for _ in range(5)
+        ]
+        cancelled.cancel()
+        broken.set_exception(OSError())
+        refused.set_result(RespError("MOVED"))
+        answered.set_result(None)
+        self.assertEqual(
+            [_harm.if_answered(task, "leased") for task in tasks],
+            ["", "", "", "", "leased"],
+        )
+
+
+class Rules(unittest.TestCase):
+    def test_gossip_and_rpc_have_no_share_and_electives_no_safety_tests(self):
+        self.assertEqual(set(COURSES) - set(WITH_SHARE), {"rpc", "gossip"})
+        for name in safety._ELECTIVES:
+            self.assertEqual(safety.tests_of(WITH_SHARE[name]), [])
+
+    def test_a_lab_has_only_the_rules_that_apply_to_it(self):
+        for rule, labs in (
+            ("leased", {"lease", "membership"}),
+            ("one-change", {"membership"}),
+            ("held-by-all", {"failover"}),
+            ("one-group", {"sharding", "transactions"}),
+            (
+                "confirmed",
+                {
+                    "replication",
+                    "persistence",
+                    "kv",
+                    "sharding",
+                    "transactions",
+                },
+            ),
+            ("one-store", {"kv", *safety._ELECTIVES}),
+            ("caught-up", set()),
+        ):
+            self.assertEqual(
+                {
+                    name
+                    for name, course in WITH_SHARE.items()
+                    if rule in safety.rules_of(course.lab)
+                },
+                labs,
+                rule,
+            )
+
+    def test_the_assignment_names_every_rule_that_a_check_can_charge_for(self):
+        for name, course in WITH_SHARE.items():
+            rules = safety.rules_of(course.lab)
+            self.assertLessEqual(
+                marked_rules(course.lab.folder), set(rules), name
+            )
+            page = (
+                ROOT / "labs" / course.lab.folder / "README.md"
+            ).read_text()
+            paragraph = assignments._SAFETY.search(page)[0]
+            listed = re.split(r"The\s+safety\s+rules:", paragraph)[1]
+            self.assertEqual(re.findall("`([^`]+)`", listed), rules, name)
+
+    def test_kit_1_14_has_no_share_in_the_electives(self):
+        self.addCleanup(discover.load_all, ROOT / "labs")
+        for kit in "1.9", "1.14":
+            self.assertEqual(
+                {
+                    course.lab.name
+                    for course in frozen_tests.load_all(ROOT, kit)
+                    if course.lab.safety_percent
+                },
+                {"election", "replication", "persistence", "kv"},
+            )
+        self.assertEqual(
+            set(raft_rules.safety_rules())
+            - set(raft_rules.safety_rules("1.14")),
+            {
+                "leased",
+                "voters-count",
+                "voters-of-log",
+                "one-change",
+                "one-group",
+                "held-by-all",
+                "one-view",
+            },
+        )
+
+
+class Bugs(unittest.TestCase):
+    def failure(self, bug_name, *options):
+        """The result of the first test that a seeded bug names."""
+        (path,) = ROOT.glob(f"solution/bugs/*/{bug_name}.patch")
+        bug = planted.load(path)
+        with tempfile.TemporaryDirectory() as top:
+            labs, result = pathlib.Path(top, "labs"), pathlib.Path(
+                top, "result.json"
+            )
+            planted.plant(bug, ROOT, labs)
+            subprocess.run(
+                [
+                    ROOT / "grader/grade",
+                    bug.stage,
+                    "--only",
+                    bug.caught_by[0].partition("/")[2],
+                    "--submission",
+                    labs,
+                    "--world",
+                    "sim",
+                    "--no-memory-checks",
+                    "--json",
+                    result,
+                    *options,
+                ],
+                stdout=subprocess.DEVNULL,
+            )
+            tests = json.loads(result.read_text())["labs"][0]["tests"]
+        (test,) = [test for test in tests if test["name"] == bug.caught_by[0]]
+        self.assertEqual(test["status"], "failed")
+        return test
+
+    def test_a_check_charges_for_harm_but_not_for_an_error_or_a_harmless_order(
+        self,
+    ):
+        for bug, rule in (
+            ("joiner-held-by-its-node", "held-by-all"),
+            ("accuser-keeps-its-place", ""),
+            ("frozen-reads", "one-group"),
+            ("sessions-stay", ""),
+            ("deleted-by-name-only", ""),
+            ("home-last", "one_by_one"),
+            ("refusal-before-home", ""),
+        ):
+            self.assertEqual(self.failure(bug)["violated"], rule, bug)
+
+    def test_catching_up_is_a_separate_rule_without_a_deduction(self):
+        for options, rule in ((), "caught-up"), (
+            ("--kit", "1.14"),
+            "one-change",
+        ):
+            test = self.failure("newcomer-counts-at-once", *options)
+            self.assertEqual((test["broken"], test["violated"]), (rule, ""))
+
+    def test_kit_1_14_does_not_charge_for_the_simulators_rules(self):
+        for options, rule in ((), "voters-count"), (("--kit", "1.14"), ""):
+            self.assertEqual(
+                self.failure("two-changes", *options)["violated"], rule
+            )
+
+
+if __name__ == "__main__":
+    unittest.main()
