@@ -198,8 +198,12 @@ def check(cuts: Tasks, last: str, options: argparse.Namespace
         raise BadEdit(f"lab {lab.name} has no share for safety")
     chosen = _chosen(lab.folder, options.only)
     last = last or _last_required(cuts)
-    base = {labs[name].folder: base_of(labs[name].folder, "", submission)
-            for name in lab.stages[:-1]}
+    base = {}
+    for name in lab.stages[:-1]:
+        # An elective may need an optional step, as leases need kv/14.
+        folder = labs[name].folder
+        end = reference_tasks(folder).labels[-1] if lab.elective else ""
+        base[folder] = base_of(folder, end, submission)
     base[lab.folder] = base_of(lab.folder, last, submission)
     unwritten = cuts.labels[cuts.labels.index(last) + 1:]
     code = {CONTROL: base}
