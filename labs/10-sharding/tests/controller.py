@@ -13,7 +13,7 @@ from typing import Any
 from conclave import Clients, test
 from conclave.language._outages import Speed
 
-from .rules import never_came, steps
+from .rules import _is_lost, never_came, steps
 from .words import (ALONE, MOVES, SHARDS, all_have_left, key_in, map_of,
                     move, refuses, says)
 
@@ -62,7 +62,8 @@ async def all_is_done(c: Any) -> None:
                 observed="no Install put the shard in that group",
                 hint="The history shows which steps this shard got. Set "
                      "`from` equal to `to` only after every shard in the map "
-                     "is installed, even if another controller wrote the map.")
+                     "is installed, even if another controller wrote the map.",
+                violates="one-store" if _is_lost(c, shard) else "")
 
 
 @test("A controller on any node moves shards to a group", part="C", points=2,

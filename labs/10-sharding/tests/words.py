@@ -11,7 +11,7 @@ from conclave.common.resp import encode_command
 from conclave.language import _harm
 from conclave.language.client import describe, describe_reply, step_text
 
-from .rules import left_behind, never_came, newest
+from .rules import _is_lost, left_behind, never_came, newest
 
 SHARDS = 16
 MAX_BYTES = 900_000     # shard_entry.h, SHARD_MAX_BYTES
@@ -52,7 +52,10 @@ def word_of(reply: Any) -> str:
 
 def _harm_of(command: str, wanted: Any, reply: Any) -> str:
     """The argument `violates` for a command that must return `wanted`. Keys that
-    are left over do no harm, and neither does a version that is too high."""
+    are left over do no harm, and neither does a version that is too high.
+    GONE is the one error that shows harm, if the shard's contents are wanted."""
+    if command == "FREEZE" and wanted == "contents":
+        return "one-store" if word_of(reply) == "GONE" else ""
     if command == "DBSIZE" and isinstance(reply, int):
         return "one-store" if reply < wanted else ""
     if command == "GETM" and isinstance(wanted, list) and isinstance(reply, list):
@@ -129,7 +132,8 @@ async def freeze(c: Any, node: int, shard: int, number: int,
     reply = await ask(c, node, "SHARD", "FREEZE", shard, number)
     c.check(isinstance(reply, bytes), node=node, rule=STEPS, hint=hint,
             expected=f"Freeze of shard {shard} for map {number} returns the shard's "
-            "contents", observed=f"node {node} returned {reply!r}")
+            "contents", observed=f"node {node} returned {reply!r}",
+            violates=_harm_of("FREEZE", "contents", reply))
     return reply
 
 
@@ -167,7 +171,8 @@ async def move(c: Any, node: int, group: int, *shards: int) -> None:
                          "installed in that group",
                 hint="Another controller may have written the map with that number, "
                 "so check that the finished map has all requested shards in the "
-                "group. Controllers on one node must not share a variable.")
+                "group. Controllers on one node must not share a variable.",
+                violates="one-store" if _is_lost(c, shard) else "")
 
 
 def all_have_left(c: Any) -> None:
