@@ -1,0 +1,223 @@
+"""The report of `make learn` fits its window, and what the screen says about
+warnings and other steps is known. A model replaces the grader."""
+
+import dataclasses
+import io
+import json
+import random
+import re
+import types
+import unittest
+from unittest import mock
+
+from conclave.common.failure import FAILED
+from conclave.course import results
+from conclave.engine import diagnose
+from conclave.learn import _fitting, earlier_labs, notices
+from conclave.learn.check import Outcome
+from conclave.learn.interactive import Interactive
+from conclave.learn_worker import JsonReport
+from conclave.reports import _short_report
+from conclave.reports.explanation import Workspace
+from conclave.reports.report import Report
+from task_cuts import reference_tasks
+from test_learn_screens import ELECTION, WithLabs, ids, settle
+
+LISTS = ("history", "story", "messages", "own_log", "disk", "diagnosis",
+         "state")
+
+
+def random_failure(rng):
+    """Each line starts and ends with its own name, such as <story3>."""
+    def line(name, most_words=25):
+        words = ["w" * rng.randint(1, 9)
+                 for _ in range(rng.randint(0, most_words))]
+        return " ".join([f"<{name}>", *words, f"</{name}>"])
+
+    lists = {name: [line(f"{name}{at}")
+                    for at in range(rng.choice([0, 2, 5, 24]))]
+             for name in LISTS}
+    waits = [line(f"wait{at}") for at in range(rng.randint(0, 4))]
+    return results.TestResult(
+        "election/adopts_term", "A title", "A", "peer", "own", 1, 1, "replay",
+        status=FAILED, expected=line("expected", 15),
+        observed=line("actual", 15), frames=[line("frame")], hint="the fix",
+        short={"waits": waits}, **lists)
+
+
+def grade_of(test):
+    return results.Grade(seed=1, submission="", labs=[results.LabResult(
+        "election", "Lab 2", {}, [results.Run("own", [test])],
+        folder=ELECTION)])
+
+
+def outcome_of(grade):
+    """As it arrives from the worker."""
+    report = JsonReport.__new__(JsonReport)
+    Report.__init__(report, io.StringIO())
+    sent = json.dumps(dataclasses.asdict(report._outcome(grade)))
+    return Outcome(**json.loads(sent))
+
+
+def shown(lines):
+    """The names of the lines of a random_failure(), each of which is whole."""
+    text = "\n".join(line.text for line in lines)
+    names = re.findall(r"<(\w+)>", text)
+    assert names == re.findall(r"</(\w+)>", text), text
+    return names
+
+
+class Fitting(unittest.TestCase):
+    def test_any_report_fits_any_window_that_holds_its_verdict(self):
+        rng = random.Random(1)
+        for _ in range(150):
+            test = random_failure(rng)
+            parts = _short_report.parts_of(test, Workspace())
+            width, height = rng.randint(40, 200), rng.randint(1, 60)
+            verdict = _fitting.fit(parts, width, 0)
+            lines = _fitting.fit(parts, width, height)
+            self.assertEqual(shown(verdict), ["expected", "actual"])
+            self.assertEqual(shown(lines)[:2], shown(verdict))
+            self.assertLessEqual(len(lines), max(height, len(verdict)))
+            self.assertLessEqual(max(len(line.text) for line in lines), width)
+            steps = [name for name in shown(lines)
+                     if name.startswith("story")]
+            self.assertEqual(steps, [
+                f"story{at}" for at in range(len(test.story) - len(steps),
+                                             len(test.story))])
+            # No step takes more than ten rows.
+            if height - len(lines) >= 10:
+                self.assertEqual(len(steps), len(test.story))
+
+    def test_the_students_facts_precede_older_events_and_outlast_them(self):
+        test = results.TestResult(
+            "a/b", "", "A", "peer", "own", 1, 1, "", status=FAILED,
+            story=[f"{at}. step" for at in range(1, 30)], own_log=["mine"],
+            fault_steps=["2. step"], suspects=["a.c:1  f"], state=["table"],
+            short={"waits": ["f waits"], "suspects": ["f (a.c:1)"]})
+        lines = _fitting.fit(_short_report.parts_of(test, Workspace()), 80, 8)
+        self.assertEqual([line.text for line in lines], [
+            "  suspects  f (a.c:1)",
+            "  waits     f waits",
+            "  your log  mine",
+            "  state     table",
+            "  steps   … 2. step",
+            "          … 27. step",
+            "            28. step",
+            "            29. step"])
+
+
+class WithScreen(WithLabs):
+    def open(self, session):
+        self.size = 100, 40
+        self.session = session
+        self.screen = Interactive(
+            session, types.SimpleNamespace(size=lambda: self.size))
+
+    def text(self):
+        return "\n".join(line.text for line in self.screen._frame())
+
+    def check(self, outcome):
+        self.session.explain()
+        self.session.finish(self.session.job(), outcome)
+
+    def write(self, label):
+        for name, text in reference_tasks(ELECTION).after(label).items():
+            (self.labs / ELECTION / name).write_text(text)
+
+
+class Screen(WithScreen):
+    def test_no_line_of_a_report_is_below_the_window(self):
+        rng = random.Random(2)
+        self.open(self.start())
+        for _ in range(8):
+            grade = grade_of(random_failure(rng))
+            grade.warnings = ["A warning", "  and its line"] * rng.randrange(4)
+            self.check(outcome_of(grade))
+            for self.size in (100, 40), (80, 24), (rng.randint(70, 200),
+                                                   rng.randint(22, 70)):
+                text = self.text()
+                self.assertNotRegex(text, r"more lines: .*\d below")
+                self.assertRegex(text, "(?s)FAILED.*<expected>.*</actual>")
+                self.assertIn("q:quit", text)
+
+    def test_keys_add_the_hint_and_the_full_report(self):
+        self.open(self.start())
+        self.check(outcome_of(grade_of(random_failure(random.Random(3)))))
+        self.size = 100, 400
+        for key, wanted in (("z", set()), ("h", {"the fix"}),
+                            ("i", {"the fix", "<frame>"}), ("i", {"the fix"})):
+            self.screen._press(key)
+            self.assertEqual(set(re.findall("the fix|<frame>", self.text())),
+                             wanted)
+
+
+class Warnings(WithScreen):
+    def test_the_first_verdict_has_the_compilers_warnings(self):
+        grade, seen = grade_of(random_failure(random.Random(1))), []
+        report = mock.Mock(verdicts=lambda grade: seen.extend(
+            outcome_of(grade).compiled))
+        builder = mock.MagicMock(sources={}, recipes={},
+                                 messages=["a.c:1:2: warning: oops\n"])
+        grade.interrupted = True
+        diagnose.diagnose(grade, builder, [], report)
+        self.assertEqual(seen, [["a.c:1:2: warning: oops"]])
+
+    def test_old_warnings_do_not_hide_one_about_a_changed_line(self):
+        self.write("1")
+        self.open(self.start("election/1"))
+        settle(self.session, {"election/1"})
+        self.edit()
+        last = self.file.read_text().count("\n")
+        compiled = [[f"labs/{ELECTION}/election.c:{line}:1: warning: {text}",
+                     "    code", "    ^"]
+                    for line, text in [*enumerate(["old"] * 20, 1),
+                                       (last, "new")]]
+        failure = outcome_of(grade_of(random_failure(random.Random(4))))
+        for outcome, verdict in ((failure, "Not yet"),
+                                 (Outcome({"election/1": True}), "Done")):
+            self.check(dataclasses.replace(outcome, compiled=compiled))
+            for self.size in (100, 40), (80, 24):
+                self.assertRegex(self.text(), f"(?s)warning: new.*{verdict}")
+
+
+class OtherSteps(WithScreen):
+    def test_n_opens_the_first_step_whose_check_fails(self):
+        """All steps look written, and n is pressed before they are checked."""
+        self.write("7")
+        steps = [step.id for step in self.start().progress.steps
+                 if step.folder == ELECTION and step.new_code]
+        for failing in steps[1:4]:
+            self.edit()
+            for path in self.top.glob("build/learn/*"):
+                path.unlink()
+            passing = set(ids(ELECTION)) - {failing}
+            self.open(self.start(steps[0]))
+            self.check(Outcome({steps[0]: True}))
+            self.assertIn("Press n for the next step.", self.text())
+            self.screen._press("n")
+            while self.session.guessed():
+                self.assertEqual(self.session.step.id, steps[0])
+                job = self.session.job()
+                self.session.finish(job, Outcome(
+                    {step.id: step.id in passing for step in job.steps}))
+            self.screen._press("n")
+            self.assertEqual(self.session.step.id, failing)
+
+    def test_a_stub_is_called_unwritten_only_after_its_check_has_failed(self):
+        self.write("2")
+        self.edit(self.labs / "1-rpc/rpc.c")
+        session = self.start("replication/1a")
+        progress, step = session.progress, session.step
+        stub = next(other.id for other in progress.steps
+                    if other.folder == ELECTION
+                    and progress.is_unwritten(other))
+        below = ids("1-rpc", ELECTION)
+        progress.record(dict.fromkeys(below[:below.index(stub)], True))
+        self.assertEqual(earlier_labs.lacking(progress, step), [])
+        progress.record({stub: True})
+        self.assertEqual(earlier_labs.lacking(progress, step), [])
+        progress.record({stub: False})
+        session.explain()
+        session.finish(session.job(), Outcome({step.id: False}, test="t"))
+        self.assertIn(f"{stub} is not written", str(notices.status(session)))
