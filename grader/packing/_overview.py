@@ -66,7 +66,7 @@ def tables(itinerary: Itinerary, lab: str) -> str:
         return "> Your course does not assign this lab.\n"
     deadlines = itinerary.deadlines(lab)
     if len(deadlines) == 1:
-        return _table([("At a glance", literal(plan.name or "This course")),
+        return _table([("Summary", literal(plan.name or "This course")),
                        *_rows(itinerary, deadlines[0], itinerary.graded[lab])])
     blocks = ["> Each deadline has its own submission and grade.\n"]
     for number, deadline in enumerate(deadlines, 1):

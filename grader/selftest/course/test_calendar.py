@@ -174,9 +174,9 @@ class Packages(WithCalendar):
                                     plan=self.plan())
         self.assertIn("lab register accepts work", warning)
         page = pathlib.Path("labs/2-election/README.md")
-        self.assertNotIn("At a glance", (alone / page).read_text())
+        self.assertNotIn("| Summary |", (alone / page).read_text())
         self.assertNotIn("hidden", (alone / "README.md").read_text())
-        self.assertIn("At a glance", (taught / page).read_text())
+        self.assertIn("| Summary |", (taught / page).read_text())
         self.assertEqual(sorted(os.listdir(taught / "reference")),
                          ["1-rpc", "7-register"])
         lab = taught / page.parent

@@ -208,6 +208,11 @@ class Site(unittest.TestCase):
             page.until("document.activeElement.closest('main') !== null")
             self.assertLessEqual(page.run(
                 "document.querySelector('.tour iframe').offsetHeight"), 500)
+            phone = page.run("[innerWidth, innerHeight]")
+            page.size(1093, 520)
+            self.assertLessEqual(page.run(
+                "document.querySelector('.tour iframe').offsetHeight"), 450)
+            page.size(*phone)
             self.check_access(page)
 
     def check_access(self, page):

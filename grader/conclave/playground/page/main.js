@@ -217,12 +217,20 @@ byId("save-form").onsubmit = (event) => {
     addAlert(["good", "Saved", reply.text]);
   });
 };
+function chooseLayout() {
+  const isAlone = window === window.top || shortFrame.matches;
+  document.documentElement.className = isAlone ? "alone" : "embedded";
+}
+
 document.addEventListener("keydown", onKey);
 document.querySelector("#setting-list h2")?.after(shortcutSwitch, textSwitch);
 byId("picture").before(fitSwitch);
 guardFocus();
 document.body.classList.toggle("recorded", Boolean(setup.steps));
-document.documentElement.className = window === window.top ? "alone" : "embedded";
+// In a zoomed window, a website's frame is too short for the whole picture.
+const shortFrame = matchMedia("(max-height: 360px)");
+shortFrame.onchange = chooseLayout;
+chooseLayout();
 if (!setup.steps) {
   new EventSource("events").onmessage = ({ data }) => data === "edited" && enqueue(async () => {
     // A puzzle's search would compete with the check of the saved file.
