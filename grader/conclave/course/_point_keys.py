@@ -14,7 +14,7 @@ from . import discover
 from .course_file import Assignment, suggest
 from .discover import Course
 from .older_tests import OlderTests
-from .spec import Test
+from .spec import _KIT_SUFFIX, Test
 
 _ROOT = pathlib.Path(__file__).resolve().parents[3]
 
@@ -42,7 +42,9 @@ def _selected(pattern: str, lab: str, tests: Sequence[Test]) -> List[Test]:
 def matching(key: str, pattern: str, lab: str, tests: Sequence[Test]
              ) -> List[Test]:
     """_selected(), which must not be empty."""
-    found = _selected(pattern, lab, tests)
+    # If a hidden test has taken a name, `drop` and `points` mean the kit's test.
+    found = _selected(pattern, lab, tests) or \
+        _selected(pattern + _KIT_SUFFIX, lab, tests)
     if not found:
         short = pattern.removeprefix(f"{lab}/")
         names = [test.name for test in tests]
