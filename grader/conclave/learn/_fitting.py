@@ -64,6 +64,13 @@ class _Field:
             return [Line(row, _STYLES[self._label]) for part in self._parts
                     if part.rank < count
                     for row in _wrapped(part.text, self._width, 2)]
+        if self._label == "state":
+            table = list(map(printable, self._parts[0].text.split("\n")))
+            spare = self._width - max(map(len, table))
+            if 0 <= spare < LABEL_WIDTH:  # Wrapping would mix its columns.
+                indent = " " * min(spare, _HANGING)
+                return [Line("  state"),
+                        *(Line(indent + row) for row in table)]
         hanging = 0 if self._label in _PROSE else _HANGING
         lines: List[Line] = []
         has_gap = False

@@ -10,6 +10,8 @@ from typing import Iterable, List, NamedTuple, Sequence
 
 from ..course.results import TestResult
 from ..course.spec import HUNTING
+from ..observed.exchanges import frames_in
+from ..observed.listing import named_in
 from . import explanation
 from .explanation import Workspace
 
@@ -47,8 +49,7 @@ def parts_of(test: TestResult, workspace: Workspace) -> List[Part]:
     parts += first_to_last("disk", with_details(full.get("disk", [])))
     parts += _history(test.history)
     parts += _steps(test, full.get("steps", []))
-    messages = short.get("messages", test.evidence.messages)
-    return parts + _newest_first("messages", messages)
+    return parts + _messages(test)
 
 
 def with_details(lines: Iterable[str]) -> List[str]:
@@ -83,6 +84,16 @@ def _history(lines: Sequence[str]) -> List[Part]:
         return []
     heading, *events = lines
     return [Part("history", heading), *_ranked("history", events)]
+
+
+def _messages(test: TestResult) -> List[Part]:
+    """Those that the verdict cites rank first, and then the newest."""
+    lines = test.evidence.short.get("messages", test.evidence.messages)
+    cited = named_in(test.headline.expected, test.headline.observed)
+    order = sorted(range(len(lines)), key=lambda at: (
+        cited.isdisjoint(frames_in(lines[at])), -at))
+    return [Part("messages", line, order.index(at))
+            for at, line in enumerate(lines)]
 
 
 def _steps(test: TestResult, steps: Sequence[str]) -> List[Part]:

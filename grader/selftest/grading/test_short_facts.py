@@ -47,8 +47,9 @@ class ShortForms(unittest.TestCase):
         by_node = {1: [endless, timed], 2: [timed, timed]}
         lines = ["nodes 1, 2: call waits for a reply (timeout of 9 ms) at "
                  "peer.c:7", "node 1: applier waits for work at a.c:2"]
-        self.assertEqual(waits._of_cluster(by_node, False), lines[:1])
-        self.assertEqual(waits._of_cluster(by_node, True), lines)
+        self.assertEqual(waits._of_cluster(by_node, "r/a", False), lines[:1])
+        self.assertEqual(waits._of_cluster(by_node, "kv/a", False), [])
+        self.assertEqual(waits._of_cluster(by_node, "r/a", True), lines)
 
     def test_only_equal_nodes_share_a_row(self):
         rows = [["1", "a"], ["2", "b"], ["3", "a"], ["4 (test)", "a"]]

@@ -106,6 +106,20 @@ class Fitting(unittest.TestCase):
             "            28. step",
             "            29. step"])
 
+    def test_a_cited_message_outlasts_a_newer_one(self):
+        test = results.TestResult(
+            "a/b", "", "A", "peer", "own", 1, 1, "", observed="see frame 2",
+            messages=["old [frames 1, 2]", "new [frame 3]"])
+        lines = _fitting.fit(_short_report.parts_of(test, Workspace()), 80, 2)
+        self.assertEqual(lines[-1].text, "  messages  old [frames 1, 2]")
+
+    def test_a_wide_table_takes_the_margin_rather_than_wrap(self):
+        table = ["node" + " " * 60 + "log", "1" + " " * 63 + "empty"]
+        parts = [_short_report.Part("state", "\n".join(table))]
+        self.assertEqual(
+            [line.text.strip() for line in _fitting.fit(parts, 75, 9)],
+            ["state", *table])
+
 
 class WithScreen(WithLabs):
     def open(self, session):
