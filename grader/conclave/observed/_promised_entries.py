@@ -8,7 +8,7 @@ from typing import Any, Dict, List, Mapping, Optional, Tuple
 from ._disk_search import Wanted
 from .failed_run import FailedRun
 from .frames import _REQUEST_HEAD, BadBytes, Frame, Method, Reader
-from .record import APPLY
+from .record import APPLY, HEAD_BYTES
 
 _ENTRY_HEAD_BYTES = 12  # its term and length
 _ROUNDING_US = 50  # The test's clock is a float.
@@ -33,6 +33,7 @@ class Promises:
         self.commands: List[Wanted] = []  # also those of replaced entries
         self._run, self._node, self._until_us = run, node, until_us
         self._log: Dict[int, Entry] = {}
+        self._unpromised: List[Entry] = []
         self._term = 0
         replies = {(frame.stream, frame.call_id): frame for frame in run.frames
                    if frame.type == "REPLY" and frame.frm == node
@@ -56,24 +57,23 @@ class Promises:
                 if entry.promised_us is not None]
 
     def add_applied(self) -> None:
-        """Adds the entries that the node made and applied as a leader."""
+        """Adds the entries that the node made and applied as a leader. The
+        record has only their first bytes, but a proposal has them all."""
+        proposed = {}
+        for call in reversed(self._run.commands):
+            data = call.words[-1] if call.words else b""
+            proposed[data[:HEAD_BYTES], len(data)] = \
+                Wanted(data, call.began_us - _ROUNDING_US)
         for act in self._run.acts.get(self._node, ()):
             if act.kind != APPLY or act.time_us > self._until_us:
                 continue
             held = self._log.get(act.index)
             if held is None or held.term not in (0, act.term):
-                command = self._proposed(act.head, act.size)
+                known = proposed.get((act.head, act.size), Wanted(act.head, 0))
+                command = Wanted(known.data, known.since_us)
                 self.commands.append(command)
                 self._log[act.index] = Entry(act.index, act.term, command,
                                              promised_us=act.time_us)
-
-    def _proposed(self, head: bytes, size: int) -> Wanted:
-        """The record has only the first bytes of an applied command."""
-        for command in self._run.commands:
-            last_word = command.words[-1] if command.words else b""
-            if len(last_word) == size and last_word.startswith(head):
-                return Wanted(last_word, command.began_us - _ROUNDING_US)
-        return Wanted(head, 0)
 
     def _append(self, request: Frame, reply: Optional[Frame]) -> None:
         args, reader = _head_of(request, Method.APPEND_ENTRIES.request)
@@ -93,13 +93,23 @@ class Promises:
                 command = Wanted(data, request.delivered_us[0])
                 self.commands.append(command)
                 self._log[index] = Entry(index, term, command, args["term"])
+                self._unpromised.append(self._log[index])
             self._log[index].is_accepted |= bool(result.get("success"))
-        for entry in self._log.values():
-            entry.may_be_truncated |= entry.index > index
-            is_held = entry.is_accepted or entry.leader_term == args["term"]
-            if reply and result.get("success") and entry.promised_us is None \
-                    and is_held and entry.index <= result["match_index"]:
-                entry.promised_us = reply.time_us
+        while index + 1 in self._log:
+            index += 1
+            self._log[index].may_be_truncated = True
+        if reply and result.get("success"):
+            self._acknowledge(result["match_index"], args["term"],
+                              reply.time_us)
+
+    def _acknowledge(self, match_index: int, leader_term: int,
+                     time_us: int) -> None:
+        for entry in self._unpromised:
+            is_held = entry.is_accepted or entry.leader_term == leader_term
+            if is_held and entry.index <= match_index:
+                entry.promised_us = time_us
+        self._unpromised = [entry for entry in self._unpromised
+                            if entry.promised_us is None]
 
     def _install(self, request: Frame) -> None:
         """A snapshot replaces a log that contradicts it."""

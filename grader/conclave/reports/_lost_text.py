@@ -39,8 +39,8 @@ def _sentence(run: Sequence[LostEntry], lost: LostEntries) -> str:
         was, them, their = "were", "them", "their"
         first_name = f"entry {first.index}"
     if copy is None:
-        return (f"{entries} {was} never written: no write contains {their} "
-                "bytes")
+        return (f"{entries} {was} never written: no successful write "
+                f"contains {their} bytes")
     place = f"in {copy.name} at offset {copy.offset}"
     cause = copy.destroyed_by
     if first.fate is Fate.NOT_RECOVERED:
