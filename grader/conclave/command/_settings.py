@@ -81,6 +81,7 @@ class Settings:
     node: Optional[str]
 
     verbose: bool
+    outline: bool
     json: Optional[pathlib.Path]
     junit: Optional[pathlib.Path]
     html: Optional[pathlib.Path]
@@ -214,6 +215,7 @@ def resolve(options: argparse.Namespace, code: Code) -> Settings:
         no_safety_deduction=options.no_safety_deduction,
         node=options.node,
         verbose=options.verbose,
+        outline=options.outline,
         json=options.json,
         junit=options.junit,
         html=options.html,

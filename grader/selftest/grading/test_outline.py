@@ -1,0 +1,49 @@
+"""--outline shortens a replay, and agrees with the full trace."""
+
+import os
+import re
+import shlex
+import subprocess
+import unittest
+
+from paths import ROOT
+
+SLOW = 5
+
+
+def grade(*arguments):
+    return subprocess.run(
+        ["grader/grade", "--submission", "solution", "--no-memory-checks",
+         *arguments], cwd=ROOT, env={**os.environ, "CONCLAVE_STEPS": "0"},
+        text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir(), "needs solution/")
+class Outline(unittest.TestCase):
+    def test_the_first_command_of_the_readme_fits_on_a_screen(self):
+        arguments = re.search(r'(?m)^make grade ARGS="(.*)"',
+                              (ROOT / "README.md").read_text())[1]
+        text = grade(*shlex.split(arguments))
+        self.assertEqual(len(set(re.findall(r"as process (\d+)", text))), 5)
+        self.assertRegex(text, r"(?s)node (\d)  leads term.*node \1 is cut off"
+                               r".*leads term.*heals.*Total +1/1")
+        # A busy machine may need more elections.
+        rows = [line for line in text.splitlines() if " term " not in line]
+        self.assertLessEqual(len(rows), 28, text)
+        self.assertLessEqual(max(map(len, text.splitlines())), 100, text)
+
+    def test_leaders_and_losses_are_those_of_the_full_trace(self):
+        for test in "leader_cut_off", "swarm":
+            replay = "--world", "sim", "--replay", f"election/{test}:1"
+            trace, outline = grade(*replay), grade(*replay, "--outline")
+            logged = set(re.findall(r"n(\d) +t(\d+) +role +leader,", trace))
+            self.assertTrue(logged)
+            self.assertEqual(
+                set(re.findall(r"node (\d)  leads term (\d+)", outline)),
+                logged)
+            self.assertEqual(
+                sum(map(int, re.findall(r"has dropped (\d+)", outline))),
+                trace.count("(lost: "))
+
+    def test_it_needs_a_replay(self):
+        self.assertIn("--outline requires --replay", grade("--outline"))
