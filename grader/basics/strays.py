@@ -83,11 +83,16 @@ def original_of(path: str) -> str:
 def named_after(path: str) -> List[str]:
     """The files or directories whose names this one extends as a copy does."""
     parent, _, name = path.rpartition("/")
+    return [f"{parent}/{other}" for other in _shorter_names(name)
+            if os.path.exists(f"{parent}/{other}")]
+
+
+@functools.lru_cache(maxsize=4096)
+def _shorter_names(name: str) -> Sequence[str]:
     stem, suffix = re.split(r"(?=\.(?:[cS]|py|scenario)$|$)", name)[:2]
     names = [stem[:mark.start()] + suffix for mark in _MARK.finditer(stem, 1)]
     names += [name[mark.end():] for mark in re.finditer("[ -](?=.)", stem)]
-    return [f"{parent}/{other}" for other in names
-            if os.path.exists(f"{parent}/{other}")]
+    return names
 
 
 def _original_lab(labs: str, name: str) -> str:

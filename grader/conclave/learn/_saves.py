@@ -1,0 +1,98 @@
+"""Notices a saved file quickly, at a bounded cost.
+
+A shared folder may deliver no events for its host's edits, so this polls. It
+looks most often at the few files that the student probably edits, less often
+at the files that the step's check depends on, and least often at the whole
+directory. After each look, it pauses in proportion to what the look cost.
+"""
+
+from __future__ import annotations
+
+import collections
+import pathlib
+import select
+import time
+from typing import Callable, Deque, List, Optional, Sequence
+
+from ..command import watch
+from .route import Step
+
+_CPU_SHARE = 0.003  # of a core, for each kind of look
+_WALL_SHARE = 0.1   # of the time; a slow folder's server also needs a CPU
+
+
+class _Poll:
+    """One kind of look. `look` returns whether a file has changed."""
+
+    def __init__(self, look: Callable[[], bool], min_pause_s: float):
+        self._look, self._min_pause_s = look, min_pause_s
+        self._pauses_s: Deque[float] = collections.deque(maxlen=3)
+        self.due_s = 0.0
+
+    def run(self) -> bool:
+        began_s, began_cpu_s = time.monotonic(), time.process_time()
+        has_changed = self._look()
+        now_s = time.monotonic()
+        cpu_s, wall_s = time.process_time() - began_cpu_s, now_s - began_s
+        self._pauses_s.append(max(cpu_s / _CPU_SHARE, wall_s / _WALL_SHARE))
+        # A single slow look, as on a busy machine, must not delay a save.
+        self.due_s = now_s + max(self._min_pause_s, min(self._pauses_s))
+        return has_changed
+
+
+class Saves:
+    """The source files of a directory of labs, as they were last accepted."""
+
+    def __init__(self, directory: pathlib.Path):
+        self._directory = directory
+        self.files = watch.snapshot(directory)
+        self._last_saved: List[pathlib.Path] = []
+        self._step: Optional[Step] = None
+        self._likely: watch.Snapshot = {}
+        self._needed: watch.Snapshot = {}
+        self._polls = [_Poll(lambda: _differs(self._likely), watch._GLANCE_S),
+                       _Poll(lambda: _differs(self._needed), watch.POLL_S / 2),
+                       _Poll(self.has_changed, watch.POLL_S)]
+
+    def has_changed(self) -> bool:
+        """Looks at the whole directory."""
+        return watch.snapshot(self._directory) != self.files
+
+    def accept(self) -> None:
+        """Takes the new files, once the editor has finished writing."""
+        before, self.files = self.files, watch.settled(self._directory)
+        changed = [path for path, state in self.files.items()
+                   if before.get(path) != state]
+        self._last_saved = changed[:1]
+        self._step = None
+
+    def wait(self, sources: Sequence[int], step: Step,
+             is_woken: Callable[[], bool]) -> List[int]:
+        """Waits for a save, for is_woken(), or until one of the descriptors is
+        readable. Returns the readable ones."""
+        if step is not self._step:
+            self._focus_on(step)
+        while not is_woken():
+            poll = min(self._polls, key=lambda poll: poll.due_s)
+            pause_s = max(0.0, poll.due_s - time.monotonic())
+            timeout_s = min(pause_s, watch.POLL_S)
+            ready = select.select(sources, [], [], timeout_s)[0]
+            if ready or timeout_s == pause_s and poll.run():
+                return ready
+        return []
+
+    def _focus_on(self, step: Step) -> None:
+        self._step = step
+        likely = [self._directory / step.folder / name
+                  for name, _ in step.task.code]
+        self._likely, self._needed = {}, {}
+        for path, state in self.files.items():
+            if path in likely or path in self._last_saved:
+                self._likely[path] = state
+            elif path.parent.name in step.stack:
+                self._needed[path] = state
+
+
+def _differs(files: watch.Snapshot) -> bool:
+    return any(watch._state_of(path) != state
+               for path, state in files.items())
