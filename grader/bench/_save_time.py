@@ -1,0 +1,194 @@
+"""Times `make learn` on a terminal, from the write of a file to the verdict.
+
+A kit gets a new workspace and its own reference solution up to each step. Each
+timed save repairs a compile error. That error keeps `make learn` from checking
+the earlier steps in between, which would take most of the benchmark's time.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import json
+import os
+import pathlib
+import random
+import re
+import select
+import struct
+import subprocess
+import sys
+import termios
+import time
+from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
+
+from conclave.processes import reaper
+
+from .grade_clock import ENVIRONMENT, Times, timed
+
+PASSING, FAILING = "passing", "failing"
+_VERDICT = re.compile(rb"(?P<passing>Done|This step): \d+ of"
+                      rb"|(?P<failing>Not yet): \d+ of"
+                      rb"|Fix the first error|The check could not run")
+_LIMIT_S = 600.0
+_LOOK_S = 0.05
+_IDLE_LOOKS = 8  # in a row, at which no process wants a CPU
+_MAX_POLL_S = 0.2  # of any kit; a save comes at a random moment of this period
+
+# It runs in a checkout, with that kit's modules.
+_LIST_STEPS = """
+import functools, json, pathlib, sys
+from authoring.partial import Partial
+from conclave.course.course_file import CourseFile
+from conclave.course.itinerary import Itinerary
+from conclave.course.steps import FIRST_ROUND
+root = pathlib.Path.cwd()
+lab = functools.cache(lambda folder: Partial(root / "solution" / folder))
+json.dump([(step.id, step.folder, [file for file, _ in step.task.code],
+            lab(step.folder).before(step.task.label),
+            lab(step.folder).after(step.task.label))
+           for step in Itinerary(root, CourseFile(), has_rounds=True).steps
+           if step.round == FIRST_ROUND], sys.stdout)
+"""
+
+
+class Step(NamedTuple):
+    id: str
+    folder: str
+    edited: List[str]       # the files of its functions
+    before: Dict[str, str]  # the lab's files
+    after: Dict[str, str]
+
+
+def first_round(kit: pathlib.Path) -> List[Step]:
+    """A kit from before the rounds has no such steps."""
+    if not (kit / "grader/conclave/course/steps.py").is_file():
+        return []
+    listed = subprocess.check_output(
+        [sys.executable, "-c", _LIST_STEPS], cwd=kit,
+        env={**ENVIRONMENT, "PYTHONPATH": "grader"})
+    return [Step(*fields) for fields in json.loads(listed)]
+
+
+class _Screen:
+    """`make learn` on a pseudo-terminal of 100 by 40 characters."""
+
+    def __init__(self, workspace: pathlib.Path, step: str):
+        self._terminal, inside = os.openpty()
+        size = struct.pack("4H", 40, 100, 0, 0)
+        fcntl.ioctl(inside, termios.TIOCSWINSZ, size)
+        self._process = subprocess.Popen(
+            [sys.executable, "grader/learn", step], cwd=workspace,
+            stdin=inside, stdout=inside, stderr=inside,
+            env={**ENVIRONMENT, "TERM": "xterm"})
+        os.close(inside)
+        self._output = b""
+
+    def close(self) -> None:
+        self._process.terminate()
+        with contextlib.suppress(OSError):
+            while os.read(self._terminal, 1 << 16):
+                pass
+        self._process.wait()
+        os.close(self._terminal)
+
+    def cpu_s(self) -> float:
+        return reaper.effort_of(self._process.pid)[0]
+
+    def _read(self, timeout_s: float) -> bool:
+        if not select.select([self._terminal], [], [], timeout_s)[0]:
+            return False
+        try:
+            self._output += os.read(self._terminal, 1 << 16)
+        except OSError:
+            sys.exit(f"make learn has exited: {self._output[-2000:]!r}")
+        return True
+
+    def wait_until_idle(self) -> None:
+        """Then forgets the output so far."""
+        quiet_looks = 0
+        while quiet_looks < _IDLE_LOOKS:
+            is_busy = self._read(_LOOK_S) or any(
+                reaper.effort_of(pid)[1]
+                for pid in reaper.children_of(self._process.pid))
+            quiet_looks = 0 if is_busy else quiet_looks + 1
+        self._output = b""
+
+    def verdict(self) -> Optional[str]:
+        """Waits for the next one: PASSING, FAILING, or None if no test ran."""
+        while not (found := _VERDICT.search(self._output)):
+            if not self._read(_LIMIT_S):
+                sys.exit(f"no verdict appears: {self._output[-2000:]!r}")
+        self._output = b""
+        return found.lastgroup
+
+
+class Workspace:
+    def __init__(self, kit: pathlib.Path, directory: pathlib.Path):
+        self.steps = first_round(kit)
+        self._directory = directory
+        self._edits = 0
+        self._random = random.Random(1)
+        if self.steps:
+            timed(["make", "-s", "workspace", f"DIR={directory}"], kit)
+
+    def _write(self, folder: str, files: Dict[str, str]) -> None:
+        for name, text in files.items():
+            path = self._directory / "labs" / folder / name
+            if not path.exists() or path.read_text() != text:
+                path.write_text(text)
+
+    def _save(self, step: Step, files: Dict[str, str],
+              is_broken: bool = False) -> None:
+        """Also changes the linked node, so that no result can be reused."""
+        self._edits += 1
+        name = (step.edited or sorted(files))[0]
+        line = "#error unfinished" if is_broken else \
+            f"__attribute__((used)) static const int edit_{self._edits} = 1;"
+        self._write(step.folder, {**files, name: f"{files[name]}{line}\n"})
+
+    def measure(self, step_id: str) -> Dict[str, Times]:
+        """Saves the step's solution, and then the code from before the step.
+        Leaves out a save that does not get the intended verdict."""
+        at = [step.id for step in self.steps].index(step_id)
+        step = self.steps[at]
+        labs = {earlier.folder: earlier.after for earlier in self.steps[:at]}
+        for folder, files in labs.items():
+            self._write(folder, files)
+        self._save(step, step.before, is_broken=True)
+        with contextlib.closing(_Screen(self._directory, step.id)) as screen:
+            saves = {PASSING: self._repair(screen, step, step.after)}
+            self._save(step, step.after, is_broken=True)
+            saves[FAILING] = self._repair(screen, step, step.before)
+        return {intended: times for intended, (verdict, times) in saves.items()
+                if verdict == intended}
+
+    def _repair(self, screen: _Screen, step: Step, files: Dict[str, str]
+                ) -> Tuple[Optional[str], Times]:
+        """Waits for the compile error, and then times a save of the files."""
+        while screen.verdict():  # The previous save's may be drawn again.
+            pass
+        screen.wait_until_idle()
+        time.sleep(self._random.uniform(0, _MAX_POLL_S))
+        began_cpu_s, began_s = screen.cpu_s(), time.monotonic()
+        self._save(step, files)
+        verdict = screen.verdict()
+        return verdict, Times(time.monotonic() - began_s,
+                              screen.cpu_s() - began_cpu_s)
+
+
+def pairs(base: Workspace, this: Workspace, sample: Optional[int]
+          ) -> Iterator[Tuple[str, str, Optional[Times], Optional[Times]]]:
+    """(step, verdict, base's times, this kit's times) for the steps of both
+    kits, or for an evenly spaced sample. The kits take turns to go first."""
+    in_base = {step.id for step in base.steps}
+    steps = [step.id for step in this.steps if step.id in in_base]
+    if sample and sample < len(steps):
+        steps = [steps[(2 * at + 1) * len(steps) // (2 * sample)]
+                 for at in range(sample)]
+    for at, step in enumerate(steps):
+        order = (this, base) if at % 2 else (base, this)
+        found = {workspace: workspace.measure(step) for workspace in order}
+        for verdict in PASSING, FAILING:
+            yield (step, verdict, found[base].get(verdict),
+                   found[this].get(verdict))
