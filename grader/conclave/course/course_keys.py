@@ -18,7 +18,7 @@ from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple, Union
 from .key_types import (DATES, GRADE, GUIDANCE_LEVELS, NAMES, NUMBER, PATH,
                         PERCENT, POINTS, SOLUTIONS, SWITCH, SWITCH_OR_PATH,
                         TEAMS, TEXT, TITLE, WHOLE_NUMBER, WHOLE_PERCENT,
-                        Partners, Type, choice)
+                        _FILE_PATTERNS, Partners, Type, choice)
 from .spec import SAFETY_PERCENT
 
 
@@ -193,10 +193,14 @@ class LabKeys(SharedKeys):
         "points are divided among its tests in proportion to their original "
         "points.")
     column: Optional[str] = key(
-        TEXT, None, STAFF, "The assignment's name in Canvas's gradebook")
+        TEXT, None, STAFF, "The assignment's name in the gradebook")
     results: pathlib.Path = key(
         PATH, None, STAFF, "The results directory (default: `NAME-results`)")
     weight: Optional[float] = key(
         PERCENT, None, STAFF,
         "The weight in `grader/grade-class --term`. Students see it as a "
         "share of all weights.")
+    documents: Tuple[str, ...] = key(
+        _FILE_PATTERNS, (), STUDENTS,
+        "Further [files to submit](manual-points.md#documents-and-hours), "
+        "such as `DESIGN.md, *.pdf`")

@@ -6,7 +6,7 @@ import pathlib
 import re
 from typing import List, Mapping
 
-from . import _kit_account
+from . import _hours_spent, _kit_account
 from ._file_account import Account
 
 PLACEHOLDER = "(Write your answer here.)"
@@ -16,7 +16,7 @@ _QUESTION = re.compile(r"^## Question (\w+)[^\n]*$(.*?)(?=^## Question|\Z)",
 
 def unanswered(name: str, content: bytes) -> List[str]:
     """A warning if the answers file `name` has questions without an answer."""
-    text = content.decode(errors="replace")
+    text, _ = _hours_spent.split(content.decode(errors="replace"))
     numbers = [number for number, answer in _QUESTION.findall(text)
                if PLACEHOLDER in answer or not answer.strip()]
     if not numbers:

@@ -135,6 +135,16 @@ def _partners(text: str, context: Context) -> Partners:
     return tuple(teams)
 
 
+def _file_patterns(text: str, _: Context) -> Tuple[str, ...]:
+    patterns = tuple(text.replace(",", " ").split())
+    for pattern in patterns:
+        if {"", ".", ".."} & set(pattern.split("/")):
+            raise ValueError(f"'{pattern}' is not a file in the lab's "
+                             "directory; write "
+                             "names such as DESIGN.md or figures/*.png")
+    return patterns
+
+
 def _pairs(text: str, example: str) -> Dict[str, str]:
     """Lines of the form "name: value"."""
     found: Dict[str, str] = {}
@@ -176,6 +186,7 @@ WHOLE_NUMBER = Type(_whole_number)
 WHOLE_PERCENT = Type(_whole_percent)
 GRADE = Type(_grade)
 NAMES = Type(lambda text, _: tuple(text.replace(",", " ").split()), " ".join)
+_FILE_PATTERNS = Type(_file_patterns, ", ".join)
 POINTS = Type(_points, _joined_pairs(", "))
 DATES = Type(lambda text, _: _pairs(text, "bob: 2027-02-08"),
              _joined_pairs("\n"))

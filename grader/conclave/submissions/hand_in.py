@@ -23,7 +23,7 @@ from ..common.failure import GraderError, not_ours
 from ..course import _kit_account, discover, hand_in_warnings, kit, results
 from ..course._file_account import Account
 from ..course.spec import SIM, Lab
-from . import _code_warnings, begun, hunts, older
+from . import _code_warnings, _packed_documents, begun, hunts, older
 from .build import Builder, NotBuilt, build_word
 from .stage_files import BadFile, Taken, read_regular
 from .submission import BadSubmission, Submission
@@ -45,10 +45,14 @@ def main() -> int:
             taken[lab.folder].path(name): content for lab in started
             for name, content in submission.files(lab).items()
             if name not in begun.untouched(ROOT, submission, lab)})
-        written, unanswered = _written(folder, mine, started)
+        written, unanswered, with_hunts = _written(folder, mine, started)
         unknown, unchecked = _of_unknown_labs(folder, bool(labs))
         written.update(unknown)
-        said += unanswered + unchecked
+        documents = _packed_documents.collect(
+            ROOT, [path.name for path in strays.glob(folder, "[0-9]*-*")],
+            [lab.folder for lab in with_hunts])
+        written.update(documents.files)
+        said += unanswered + unchecked + documents.warnings
         path = ROOT / build_word() / NAME
         _pack(submission, mine, path, written)
     except (BadSubmission, GraderError) as error:
@@ -64,6 +68,8 @@ def main() -> int:
     said = [*Account((*account.entries, *edits)).notes(), *problems, *said]
     for note in _kit_account.copies(ROOT).notes():
         print(note)
+    for note in documents.notes:
+        print(textwrap.fill(note, 79, break_on_hyphens=False, break_long_words=False))
     for sentence in said:
         print(textwrap.fill(sentence, 79, initial_indent="Warning: ",
                             subsequent_indent="  ", break_on_hyphens=False,
@@ -84,8 +90,8 @@ def _load(folder: pathlib.Path) -> Tuple[List[Lab], List[str]]:
 
 
 def _written(folder: pathlib.Path, mine: List[Lab], started: List[Lab]
-             ) -> Tuple[Dict[str, bytes], List[str]]:
-    """The hunts and the written answers, and warnings about the answers."""
+             ) -> Tuple[Dict[str, bytes], List[str], List[Lab]]:
+    """The hunts and the written answers, warnings about the answers, and all started labs."""
     files: Dict[str, bytes] = {}
     for hunt in discover.load_hunt(folder):
         taken = hunts.take(folder, [one.name for one in hunt.tests])
@@ -107,7 +113,7 @@ def _written(folder: pathlib.Path, mine: List[Lab], started: List[Lab]
             files[name] = content
             if lab in started:
                 warnings += hand_in_warnings.unanswered(name, content)
-    return files, warnings
+    return files, warnings, started
 
 
 def _of_unknown_labs(folder: pathlib.Path, tests_load: bool = True
