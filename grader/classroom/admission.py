@@ -10,9 +10,11 @@ import contextlib
 import dataclasses
 import pathlib
 import tempfile
-from typing import List, Mapping, Sequence, Set
+from typing import List, Mapping, Optional, Sequence, Set
 
 from .common.trouble import Trouble
+from .grading import _inspection
+from .intake._written_work import Wanted
 from .intake.attempt import COMMIT, FILES, SAVED, from_json
 from .intake.entries import Entry, newest_time
 from .intake.unpack import Refused, fingerprint, unpack
@@ -77,9 +79,11 @@ def _has_sources(entry: Entry, one: Graded) -> bool:
 
 
 def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
-           is_whole_class: bool = True) -> List[Entry]:
+           is_whole_class: bool = True, wanted: Optional[Wanted] = None
+           ) -> List[Entry]:
     """Saves the work that these entries replace, and gives each entry the
-    attempt to grade. A partner who needs other files gets an extra entry."""
+    attempt to grade. A partner who needs other files gets an extra entry.
+    With `wanted`, the attempts are inspected for code first."""
     results = inputs.results
     rows = {one.student: one for one in pending.with_pending(results, [
         _stored(results, path.parent.name)
@@ -104,13 +108,16 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
     names = [entry.student for entry in entries]
     try:
         with store.locked(results, "attempts"):
+            if wanted is not None:
+                _inspection.inspect(results, entries, {
+                    name: rows[name].meta["upload"] for name in names}, wanted)
             attempts = penalties.attempts_of(inputs, list(rows.values()), labs)
             attempts.note_download(names)
     except Trouble:  # The report gives the error, and checks the attempts.
         return list(entries)
-    wanted = attempts.to_grade(gradable)
-    return [dataclasses.replace(gradable[name], attempt=wanted.get(name))
-            for name in dict.fromkeys([*names, *wanted])]
+    chosen = attempts.to_grade(gradable)
+    return [dataclasses.replace(gradable[name], attempt=chosen.get(name))
+            for name in dict.fromkeys([*names, *chosen])]
 
 
 def _save_replaced(results: pathlib.Path, gradable: Mapping[str, Entry],
@@ -135,16 +142,29 @@ def _save_replaced(results: pathlib.Path, gradable: Mapping[str, Entry],
                 is_replaced = name in gradable and \
                     not _was_graded(gradable[name], old, ())
             if is_replaced:
-                history.save_files(results, old)
-            elif not has_partners:  # The record keeps a group's members.
-                continue
-            record = history.record_of(records, old)
-            if not record.times:  # No report of this kit has recorded it.
-                when = old.meta.get("when", "")
-                record.times = (
-                    ([when] if when else []) if "upload" in old.meta
-                    else [reported.get(old.student, when)])
+                _save(results, old, records, reported)
+            elif has_partners:  # The record keeps a group's members.
+                _record(old, records, reported)
         history.write(results, records)
+
+
+def _save(results: pathlib.Path, old: Graded, records: history.History,
+          reported: Mapping[str, str]) -> None:
+    """Keeps the work of a result that will be replaced."""
+    if lateness.earlier_attempt(old):
+        _save_earlier(results, old, records)
+    else:
+        history.save_files(results, old)
+        _record(old, records, reported)
+
+
+def _record(old: Graded, records: history.History, reported: Mapping[str, str]
+            ) -> None:
+    record = history.record_of(records, old)
+    if not record.times:  # No report of this kit has recorded it.
+        when = old.meta.get("when", "")
+        record.times = (([when] if when else []) if "upload" in old.meta
+                        else [reported.get(old.student, when)])
 
 
 def _save_earlier(results: pathlib.Path, old: Graded, records: history.History

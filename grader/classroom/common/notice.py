@@ -11,11 +11,19 @@ class Notice(str):
 
     kind: str
     facts: Tuple[object, ...]
+    code_facts: Tuple[object, ...] = ()  # If any, the code follows from these.
 
 
 def notice(kind: str, template: str, *facts: object) -> str:
     text = Notice(template.format(*facts))
     text.kind, text.facts = kind, facts
+    return text
+
+
+def _identified_by(text: str, *facts: object) -> str:
+    """A notice whose code depends on facts that its text does not show."""
+    assert isinstance(text, Notice)
+    text.code_facts = facts
     return text
 
 

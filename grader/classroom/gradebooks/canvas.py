@@ -8,7 +8,7 @@ only one: the others' grades may have changed since the export.
 from __future__ import annotations
 
 import re
-from typing import List, Optional
+from typing import List, Mapping, Optional
 
 from ..common import cells
 from ..common.trouble import Trouble
@@ -43,14 +43,19 @@ def find_column(roster: Roster, wanted: Optional[str]) -> int:
     """The assignment's column: by its whole name, or by first words that only
     one has. "Lab 1" never means "Lab 10". Trouble."""
     header = roster.headings()
-    assignments = _assignments(roster)
+    return _named_column(roster, wanted, {
+        at: re.sub(r" \(\d+\)\Z", "", header[at]) for at in _assignments(roster)})
+
+
+def _named_column(roster: Roster, wanted: Optional[str], assignments: Mapping[int, str]) -> int:
+    """`assignments` has their names, by column."""
+    header = roster.headings()
     names = ", ".join(f"'{header[at]}'" for at in assignments) or "none"
     if wanted is None:
-        raise Trouble("--canvas needs --column with the assignment's name, or the lab's "
+        raise Trouble(f"--{roster.kind} needs --column with the assignment's name, or the lab's "
                       "column in the course file; "
                       f"{roster.name} has {names}")
-    exact = [at for at in assignments if wanted in (
-        header[at], re.sub(r" \(\d+\)\Z", "", header[at]))]
+    exact = [at for at in assignments if wanted in (header[at], assignments[at])]
     found = exact or [at for at in assignments if re.match(
         rf"{re.escape(wanted)}(?!\w|\.\d)", header[at])]
     if len(found) != 1:

@@ -24,9 +24,10 @@ from ..results import store
 from ..results.store import Graded
 from ..roster import enrollment, matching
 from ..roster.identity import label
-from ..roster.people import CANVAS, MOODLE, UNASSIGNED, Person, Roster
+from ..roster.people import (BRIGHTSPACE, CANVAS, MOODLE, UNASSIGNED, Person,
+                             Roster)
 
-PLATFORMS = (CANVAS, MOODLE)
+PLATFORMS = (CANVAS, MOODLE, BRIGHTSPACE)
 
 
 @dataclass
@@ -129,6 +130,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
     found = matching.match(roster, [*told.rows, *told.dropped])
     cells = _Cells(column, values, filled)
     absent, waiting = list(found.absent), []
+    has_old_grade = False
     for one in told.rows:
         person, mark = found.people.get(one.student), told.mark_of(one.student)
         if person is None or mark.excused and \
@@ -136,17 +138,18 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
             continue
         if mark.pending:
             there = person.row.value(column)
+            has_old_grade |= bool(there)
             waiting.append(
                 label(one) + (f", whose cell has {there}" if there else ""))
         elif mark.is_missing:
             absent.append(person)
         elif mark.excused and roster.kind == CANVAS:
             cells.set(person, EXCUSED)
-        elif mark.excused:  # Moodle's worksheet cannot say so
+        elif mark.excused:  # Only Canvas's file can say so.
             (filled.warnings if person.row.value(column) else filled.notes
              ).append(notice(
                  "excused-in-moodle", "{} is excused; exclude the grade in "
-                 "Moodle's gradebook", label(one)))
+                 f"{platform}'s gradebook", label(one)))
         else:
             factor = mark.factor_to(most) if request.scale and most else 1.0
             old = posted.old_grade(one.student)
@@ -158,6 +161,10 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
     strangers = [label(one) for one in found.strangers
                  if not one.meta.get("dropped")
                  and not told.mark_of(one.student).is_missing]
+    if waiting and not has_old_grade:  # The warning about them says the rest.
+        filled.notes.append(f"not graded yet, so their cells in {platform} "
+                            f"stay empty: {'; '.join(waiting)}")
+        waiting = []
     filled.warnings += found.doubts + [
         notice(kind, template, where, "; ".join(names))
         for kind, template, where, names in (
@@ -174,7 +181,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
     is_scaled = request.scale and any(mark.max_score != most
                                       for mark in told.present())
     filled.posting = Posting(
-        roster.headings()[column] if roster.kind == CANVAS else "",
+        roster.headings()[column] if roster.kind != MOODLE else "",
         most if is_scaled else None,
         request.missing if any(map(enrollment.is_student, absent)) else None)
     filled.cells = {student: person.row.value(column)

@@ -9,22 +9,23 @@ from __future__ import annotations
 
 import asyncio
 import fcntl
-import json
 import os
 import pathlib
 import signal
 import sys
+import tempfile
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Iterator, List, Optional, Sequence
 
 from ..common.progress import Progress
 from ..common.trouble import Trouble
+from ..intake import _entry_json
 from ..intake.entries import Entry
 from ..results import store
 from . import grading
 from .cache import Options
-from .one import GRADED, KEPT, REFUSED, TROUBLE
+from .one import GRADED, KEPT, REFUSED, TROUBLE, Bench, _up_to_date
 
 COMMAND = grading.ROOT / "grader" / "grade-class"
 _TICK_S = 1.0
@@ -74,7 +75,9 @@ class Crew:
     """Runs jobs, so many at a time."""
 
     def __init__(self, results: pathlib.Path, options: Options, jobs: int,
-                 words: Sequence[str], progress: Progress):
+                 words: Sequence[str], progress: Progress, bench: Optional[Bench] = None):
+        """With a bench, a result that is up to date needs no process."""
+        self._bench = bench
         self._results = results
         self._options = options
         self._jobs = jobs
@@ -119,8 +122,17 @@ class Crew:
             self._progress.ended(job.name, ended.line, ended.how == KEPT)
 
     async def _grade(self, job: Job) -> Ended:
-        words = [str(path) for path in job.entry.paths]
-        words += ["--attempt", json.dumps(job.entry.attempt)]
+        kept = self._bench and _up_to_date(
+            replace(self._bench, again=True) if job.again else self._bench, job.entry)
+        if kept:
+            await asyncio.sleep(0)  # Signals are handled only between tasks.
+            return self._told(job, 0, f"{kept.how} {kept.line()}")
+        with tempfile.NamedTemporaryFile("w", prefix="cv-entry-") as file:
+            file.write(_entry_json.dumps(job.entry))
+            file.flush()
+            return await self._call(job, [*map(str, job.entry.paths), "--entry", file.name])
+
+    async def _call(self, job: Job, words: Sequence[str]) -> Ended:
         process = await asyncio.create_subprocess_exec(
             sys.executable, "-B", str(COMMAND), "--one", *words, "--out",
             str(self._results), "--student", job.entry.student, "--on-leash",

@@ -10,17 +10,18 @@ from __future__ import annotations
 
 import pathlib
 import tempfile
-from typing import List, Sequence, Tuple
+from typing import List, Mapping, Sequence, Tuple
 
-from ..intake import answers, download, written
+from ..intake import _written_work, download, written
 from ..intake.entries import Entry
-from ..intake.unpack import Refused, unpack
+from ..intake.unpack import Refused
 from . import grading
 
 _INDENT = "    "
 
 
-def look(found: Sequence[Entry], labs: Sequence[str]
+def look(found: Sequence[Entry], labs: Sequence[str],
+         documents: Mapping[str, Sequence[str]] = {}
          ) -> Tuple[List[str], List[str]]:
     """Lines for the terminal, and who cannot be graded."""
     names, graded = grading.stages(), grading.check_labs(labs)
@@ -33,19 +34,26 @@ def look(found: Sequence[Entry], labs: Sequence[str]
                 damage = download.damage(entry)
                 if damage:
                     raise Refused(damage)
-                notes = unpack(entry, files)
-                texts, ignored = answers.find(files, names, graded,
-                                              grading.ROOT)
+                work = _written_work.unpack(
+                    entry, files, _written_work.Wanted(
+                        names, graded, grading.ROOT, documents))
                 top, more = written.gather(files, names, graded, grading.ROOT)
                 held = ", ".join(
-                    name + (" (with answers)" if name in texts else "")
+                    name + _with_written_work(name, work)
                     for name in names if (top / name).is_dir())
                 lines += _told(f"{entry.student}: {held}",
-                               notes + more + ignored)
+                               work.findings + more + work.notes)
             except Refused as error:
                 refused.append(entry.student)
                 lines += _told(f"{entry.student}: refused", [str(error)])
     return lines, refused
+
+
+def _with_written_work(stage: str, work: _written_work.WrittenWork) -> str:
+    names = ["answers"] if f"{stage}.md" in work.files else []
+    names += [name.partition("/")[2] for name in work.files
+              if name.startswith(f"{stage}/")]
+    return f" (with {', '.join(names)})" if names else ""
 
 
 def _told(head: str, sentences: Sequence[str]) -> List[str]:

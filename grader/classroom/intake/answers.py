@@ -7,6 +7,7 @@ import re
 from typing import Dict, List, Sequence, Tuple
 
 from basics.lab_names import name_of
+from conclave.course import _hours_spent
 
 from ..common.decoded import ERRORS, decode
 from .entries import printable
@@ -17,15 +18,15 @@ _NAMES = re.compile(r"answers( ?\(\d+\))?\.(md|txt|md\.txt)", re.IGNORECASE)
 
 
 def is_blank(content: bytes, stage: str, kit: pathlib.Path) -> bool:
-    """Whether a file has no line but those of the lab's template."""
+    """Whether a file has no line but the template's, and the hours spent."""
     template = kit / "labs" / stage / NAME
     return _lines(content) <= _lines(
         template.read_bytes() if template.is_file() else b"")
 
 
 def _lines(content: bytes) -> "set[str]":
-    return {line.strip() for line in _utf8(content).decode(
-        "utf-8", "replace").splitlines()} - {""}
+    text, _ = _hours_spent.split(_utf8(content).decode("utf-8", "replace"))
+    return {line.strip() for line in text.splitlines()} - {""}
 
 
 def _utf8(content: bytes) -> bytes:
@@ -40,6 +41,14 @@ def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
          kit: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
     """The answers to the labs that are graded, by lab directory, and notes.
     Call this before content.gather(), which moves directories."""
+    found, notes = _find(folder, stages, labs, kit)
+    return {stage: text for stage, text in found.items()
+            if not is_blank(text, stage, kit)}, notes
+
+
+def _find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
+          kit: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
+    """The same, with a blank file if a lab has no other."""
     paths = sorted(path for path in folder.rglob("*")
                    if _NAMES.fullmatch(path.name) and path.is_file())
     if not paths:
@@ -55,17 +64,20 @@ def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
         if not stage:
             notes.append(f"{_shown(path, folder)} was ignored: it is not in a "
                          "lab directory")
-        elif stage in asked and not is_blank(path.read_bytes(), stage, kit):
+        elif stage in asked:
             versions.setdefault(stage, []).append(path)
     found = {}
     for stage, mine in versions.items():
+        blank = {path for path in mine
+                 if is_blank(path.read_bytes(), stage, kit)}
         best, *others = sorted(mine, key=lambda path: (
-            is_backup(path.relative_to(folder).parts), len(path.parts),
-            path.name != NAME))
+            path in blank, is_backup(path.relative_to(folder).parts),
+            len(path.parts), path.name != NAME))
         found[stage] = _utf8(best.read_bytes())
         notes += [f"{_shown(path, folder)} was ignored: the answers in "
                   f"{_shown(best, folder)} were used" for path in others
-                  if path.read_bytes() != best.read_bytes()]
+                  if path not in blank
+                  and path.read_bytes() != best.read_bytes()]
     return found, notes
 
 

@@ -34,6 +34,7 @@ class Attempt(NamedTuple):
     listed_for: Tuple[str, ...] = ()  # those whom the last download gives it
     is_punctual: bool = False       # Canvas says so, but gives no time.
     has_work: bool = True           # False if refused, or only starter code
+    without_code: str = ""          # if inspection found that: its key there
 
     @property
     def has_files(self) -> bool:

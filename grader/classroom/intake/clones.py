@@ -6,13 +6,17 @@ configuration or attributes can start a program.
 
 from __future__ import annotations
 
+import contextlib
 import datetime
+import functools
+import hashlib
 import os
 import pathlib
 import re
 import subprocess
-from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
+from ..results import store
 from .archives import Broken
 from .attempt import COMMIT, TAG, Attempt
 
@@ -45,12 +49,64 @@ def _git(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
                      ) from error
 
 
+class _Replies:
+    """What git has said about commits, by a digest of the question."""
+
+    def __init__(self, stored: Dict[str, str]):
+        self.stored = stored
+        self.used: Dict[str, str] = {}
+        self.state = functools.cache(_state)
+
+
+_replies: Optional[_Replies] = None
+
+
+@contextlib.contextmanager
+def _remembering(path: pathlib.Path) -> Iterator[None]:
+    """Keeps git's replies in a file, so an unchanged clone runs no git."""
+    global _replies
+    _replies = replies = _Replies(store.read_json(path) or {})
+    try:
+        yield
+    finally:
+        _replies = None
+    if replies.used:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        store.write_json(path, replies.used)
+
+
+def _state(clone: pathlib.Path) -> str:
+    """Every ref, which determines all commits; "" if they are unknown."""
+    top = clone / ".git"
+    if not (top / "refs").is_dir() or (top / "reftable").exists():
+        return ""
+    paths = [top / "HEAD", top / "packed-refs", top / "shallow",
+             *sorted(top.glob("refs/**/*"))]
+    return ascii([(path.relative_to(top).as_posix(), path.read_bytes())
+                  for path in paths
+                  if path.is_file() and not path.is_symlink()])
+
+
+def _ask(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
+    """_git() for a question about commits. Raises Broken."""
+    state = _replies and _replies.state(clone)
+    if _replies is None or not state:
+        return _git(clone, *args, lines=lines)
+    key = hashlib.sha256(ascii((state, args, lines)).encode()).hexdigest()
+    reply = _replies.stored.get(key)
+    if reply is None:
+        reply = _git(clone, *args, lines=lines).decode("latin-1")
+    if " missing\n" not in reply:  # A fetch may add the commit.
+        _replies.used[key] = reply
+    return reply.encode("latin-1")
+
+
 def commits(clone: pathlib.Path) -> Tuple[Attempt, ...]:
     """The history of the checked-out branch, newest first."""
     if not any(clone.glob(".git/objects/*/*")):
         return ()
     try:
-        listed = _git(clone, "rev-list", "--first-parent", "--timestamp",
+        listed = _ask(clone, "rev-list", "--first-parent", "--timestamp",
                       f"--max-count={MAX_COMMITS}", "HEAD", "--").decode()
         return tuple(
             Attempt(COMMIT, commit, _iso(seconds))
@@ -69,7 +125,7 @@ def changes(clone: pathlib.Path, submitted: Sequence[str] = ()
     """The dates of the commits that change code, by branch. Other branches
     list only what the checked-out branch and the submitted commits lack."""
     def dates(*revisions: str) -> Dict[str, str]:
-        listed = _git(clone, "rev-list", "--timestamp", "--full-history",
+        listed = _ask(clone, "rev-list", "--timestamp", "--full-history",
                       f"--max-count={MAX_COMMITS}", *revisions, "--", *_CODE)
         return {commit: _iso(seconds) for seconds, commit
                 in map(str.split, listed.decode().splitlines())}
@@ -96,7 +152,7 @@ def changes(clone: pathlib.Path, submitted: Sequence[str] = ()
 def _refs(clone: pathlib.Path, *args: str) -> List[str]:
     """Raises Broken."""
     return os.fsdecode(
-        _git(clone, "for-each-ref", "--format=%(refname)",
+        _ask(clone, "for-each-ref", "--format=%(refname)",
              *args)).split("\n")[:-1]
 
 
@@ -119,7 +175,7 @@ def tagged(clone: pathlib.Path, tags: Sequence[Tuple[str, str]]
         names.append(named[1] if named
                      else f"refs/tags/{''.join(tag_name.split())}")
     try:
-        found = _git(clone, "cat-file", "--batch-check=%(objectname)", lines=[
+        found = _ask(clone, "cat-file", "--batch-check=%(objectname)", lines=[
             f"{name}^{{commit}}" for name in names]).decode().splitlines()
     except Broken:
         found = [""] * len(tags)

@@ -1,6 +1,6 @@
 """Digests that tell whether two uploads are the same work.
 
-They cover the code and the written answers, and not how these were packed.
+They cover the code and the written work, and not how these were packed.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from typing import Dict, Mapping, Sequence
 
 from conclave.submissions import findings
 
-from . import answers, content, written
+from . import _written_work, content, written
 from .attempt import FILES, TAG
 from .entries import Entry
-from .unpack import Refused, unpack
+from .unpack import Refused
 
 MAX_ATTEMPTS = 20  # of one student in one download, the newest
 
@@ -30,7 +30,8 @@ def of(top: pathlib.Path, texts: Mapping[str, bytes]) -> str:
 
 
 def of_earlier_attempts(entry: Entry, stages: Sequence[str],
-                        labs: Sequence[str], kit: pathlib.Path
+                        labs: Sequence[str], kit: pathlib.Path,
+                        documents: Mapping[str, Sequence[str]] = {}
                         ) -> Dict[str, str]:
     """The digests of the earlier attempts in the download, by their times,
     or else by their ids."""
@@ -42,8 +43,9 @@ def of_earlier_attempts(entry: Entry, stages: Sequence[str],
         with tempfile.TemporaryDirectory(prefix="cv-class-") as name, \
                 contextlib.suppress(Refused):
             files = pathlib.Path(name, "files")
-            unpack(dataclasses.replace(entry, attempt=attempt), files)
-            texts, _ = answers.find(files, stages, labs, kit)
+            work = _written_work.unpack(
+                dataclasses.replace(entry, attempt=attempt), files,
+                _written_work.Wanted(stages, labs, kit, documents))
             top, _ = written.gather(files, stages, labs, kit)
-            found[attempt.when or attempt.id] = of(top, texts)
+            found[attempt.when or attempt.id] = of(top, work.graded_texts())
     return found

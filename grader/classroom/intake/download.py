@@ -14,13 +14,13 @@ import pathlib
 import shutil
 import time
 import zipfile
-from typing import Dict
+from typing import Dict, List
 
 from ..common.trouble import Trouble
 from ..results import store
 from . import archives, entries
 from ._gradescope_yaml import MAX_METADATA_BYTES, METADATA
-from .platforms import by_address
+from .platforms import _flat_names, by_address
 from .unpack import MAX_ARCHIVE_BYTES
 
 MAX_BYTES, MAX_MEMBERS = 8 << 30, 1_000_000  # of a download, unpacked
@@ -38,8 +38,38 @@ def opened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
               if not entries.is_clutter(one.name)]
     if len(inside) == 1 and ((inside[0] / METADATA).is_file()
                              or any(map(by_address, inside[0].glob("*@*")))):
-        return inside[0]
-    return path
+        path = inside[0]
+    return _flattened(path, into)
+
+
+def _flattened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
+    """A copy of an unpacked download in which PrairieLearn's question ids make
+    no directories, or the download itself if they make none."""
+    if not any(by_address(inner) and inner.is_dir()
+               for inner in path.glob("*@*")):
+        return path
+    names: List[str] = []
+    digest = hashlib.sha256()
+    for file in sorted(path.rglob("*")):
+        if file.is_file() and not file.is_symlink():
+            names.append(file.relative_to(path).as_posix())
+            status = file.stat()
+            digest.update(ascii(
+                (names[-1], status.st_size, status.st_ctime_ns)).encode())
+    flat = _flat_names(names)
+    if not flat:
+        return path
+    done = into / digest.hexdigest()[:16]
+    with store.locked(into, "extract"):
+        if not done.is_dir():
+            partial = done.with_suffix(".partial")
+            shutil.rmtree(partial, ignore_errors=True)
+            for name in names:
+                copy = partial / flat.get(name, name)
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy2(path / name, copy)
+            os.replace(partial, done)
+    return done
 
 
 def remove_others(into: pathlib.Path, used: pathlib.Path) -> None:
@@ -94,12 +124,14 @@ def _extracted(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
 
 def _extract(archive: zipfile.ZipFile, top: pathlib.Path) -> None:
     damaged: Dict[str, str] = {}
-    for member in archive.infolist():
-        parts = [entries.portable(one) for one in
-                 member.filename.replace("\\", "/").split("/")
-                 if one not in ("", ".", "..")]
-        if not parts or entries.is_stream(member.filename):
+    members = [(member, _safe_name(member)) for member in archive.infolist()
+               if not entries.is_stream(member.filename)]
+    flat = _flat_names([name for member, name in members
+                        if not member.is_dir()])
+    for member, name in members:
+        if not name or flat and member.is_dir():
             continue
+        parts = flat.get(name, name).split("/")
         path = top.joinpath(*parts)
         try:
             with archives.reading(parts[-1]):
@@ -107,6 +139,12 @@ def _extract(archive: zipfile.ZipFile, top: pathlib.Path) -> None:
         except archives.Broken as error:
             damaged["/".join(parts)] = error.cause
     (top / _DAMAGED).write_text(json.dumps(damaged), encoding="utf-8")
+
+
+def _safe_name(member: zipfile.ZipInfo) -> str:
+    parts = member.filename.replace("\\", "/").split("/")
+    return "/".join(entries.portable(part) for part in parts
+                    if part not in ("", ".", ".."))
 
 
 def _most(member: zipfile.ZipInfo) -> int:

@@ -16,13 +16,13 @@ import pathlib
 import re
 import unicodedata
 from dataclasses import dataclass, replace
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Any, Container, Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
 from ..common.trouble import Trouble
-from . import classroom50
+from . import _brightspace_names, classroom50
 from .attempt import FILES, Attempt
-from .platforms import (METADATA, ROSTER, Said, by_student, has_all_attempts, is_scores,
-                        numbered_by, said_by_name)
+from .platforms import (METADATA, ROSTER, Said, _original_name, by_student, has_all_attempts,
+                        is_scores, numbered_by, said_by_name)
 
 ENDS = (".tar.gz", ".tar.xz", ".tar.bz2", ".tgz", ".txz", ".tbz2", ".tbz",
         ".tar", ".zip")
@@ -73,7 +73,8 @@ class Entry:
             "student": self.student, "submission": self.shown,
             "paths": [printable(path.name) for path in self.paths],
             "id": self.id, "name": own.name, "ids": list(own.ids),
-            "platform": numbered_by(self.shown) * bool(self.people),
+            "platform": numbered_by(printable(self.paths[0].name)) if self.people else "",
+            "labels": list(own.labels),
             "late": self.attempt.is_late if self.attempt else self.late, "when": self.when,
             "offered": [attempt.as_json() for attempt in self.offered],
             "version": self.version, "serial": self.serial,
@@ -82,12 +83,16 @@ class Entry:
             "attempt": self.attempt and self.attempt.as_json(),
             "partners": list(self.partners), "partner_ids": {
                 plain(one.student): {"name": one.name, "id": one.id,
-                                     "ids": list(one.ids)} for one in others}}
+                                     "ids": list(one.ids), "labels": list(one.labels)}
+                for one in others}}
 
 
 def entry_of(*paths: pathlib.Path) -> Entry:
     """The entry that paths are, all of one student's."""
-    said = [said_by_name(path) for path in paths]
+    return _entry(paths, [said_by_name(path) for path in paths])
+
+
+def _entry(paths: Sequence[pathlib.Path], said: Sequence[Optional[Said]]) -> Entry:
     first = said[0]
     name = first.student if first is not None else _stem(paths[0])
     told = [one for one in said if one is not None]
@@ -146,24 +151,25 @@ def _uploads(files: Mapping[pathlib.Path, Said]) -> List[List[pathlib.Path]]:
         by_question.update(steps[step])
         paths = sorted((path for some in by_question.values() for path in some),
                        key=lambda path: path.name)
-        found.append([path for path in paths if not _is_receipt(path)] or paths)
+        found.append([path for path in paths if not _is_receipt(path, files[path])] or paths)
     return found
 
 
-def with_others(path: pathlib.Path) -> Entry:
+def with_others(path: pathlib.Path, canvas_users: Container[str] = ()) -> Entry:
     """The entry that a thing is of, with all that its student handed in beside it,
     where a platform's names say whose it is."""
-    entry = entry_of(path)
-    if said_by_name(path) is None:
+    said = said_by_name(path, canvas_users)
+    entry = _entry([path], [said])
+    if said is None:
         return entry
-    found, _ = find(path.parent)
-    return next((one for one in found if one.student == entry.student), entry)
+    found, _ = find(path.parent, canvas_users)
+    return next((one for one in found
+                 if one.student == entry.student or entry.id and one.id == entry.id), entry)
 
 
-def own_name(path: pathlib.Path) -> str:
+def own_name(path: pathlib.Path, user: str = "") -> str:
     """What a file was called before a platform named it anew."""
-    said = said_by_name(path)
-    return said.file if said is not None and said.file else path.name
+    return _original_name(path, user) or path.name
 
 
 def printable(name: str) -> str:
@@ -203,18 +209,23 @@ def portable(name: str) -> str:
     return _NOT_PORTABLE.sub("_", name)
 
 
-def find(folder: pathlib.Path) -> Tuple[List[Entry], List[str]]:
+def find(folder: pathlib.Path, canvas_users: Container[str] = ()
+         ) -> Tuple[List[Entry], List[str]]:
     """All entries in order, and a sentence for each thing that is none."""
     if not folder.is_dir():
         raise Trouble(f"{folder} does not exist; name a directory with one "
                       "directory or archive per student")
-    groups: Dict[str, List[pathlib.Path]] = {}
-    refused: List[str] = []
-    for path in sorted(folder.iterdir(), key=lambda one: one.name):
-        if is_stream(path.name):
+    groups: Dict[str, Dict[pathlib.Path, Optional[Said]]] = {}
+    paths = sorted(folder.iterdir(), key=lambda one: one.name)
+    from_brightspace = list(filter(None, map(_brightspace_names.read, paths)))
+    refused = [f"Brightspace's download was not recognized: {reading.problem}; set your "
+               "account's language to English, and download it again"
+               for reading in from_brightspace if reading.problem][:1]
+    for path in paths:
+        if is_stream(path.name) or from_brightspace and path.name == _brightspace_names.INDEX:
             continue
         shown = printable(path.name)
-        said = said_by_name(path)
+        said = said_by_name(path, canvas_users)
         if said is None and _NOT_OURS.match(path.name):
             if not path.name.startswith(".") and \
                     path.name not in (METADATA, ROSTER) and not is_scores(path):
@@ -226,9 +237,9 @@ def find(folder: pathlib.Path) -> Tuple[List[Entry], List[str]]:
             refused.append(f"{shown} was ignored: it is not a file or "
                            "directory")
         else:
-            groups.setdefault(_whose(path, said), []).append(path)
+            groups.setdefault(_whose(path, said), {})[path] = said
     taken: Set[str] = set()
-    found = [_apart(_latest(paths), taken) for paths in groups.values()]
+    found = [_apart(_latest(files), taken) for files in groups.values()]
     logins = {one.id for entry in found for one in entry.people}
     return found, refused + [
         f"{classroom50.SCORES} has a submission of {printable(login)}, but no "
@@ -245,9 +256,10 @@ def _whose(path: pathlib.Path, said: Optional[Said]) -> str:
     return f"own/{unicodedata.normalize('NFC', _stem(path)).lower()}"
 
 
-def _latest(paths: Sequence[pathlib.Path]) -> Entry:
+def _latest(files: Mapping[pathlib.Path, Optional[Said]]) -> Entry:
     """An entry is named after the newest upload, and lists the others."""
-    return entry_of(*_uploads({path: said_by_name(path) or Said("") for path in paths})[-1])
+    paths = _uploads({path: said or Said("") for path, said in files.items()})[-1]
+    return _entry(paths, [files[path] for path in paths])
 
 
 def paths_at(entry: Entry, when: Optional[str]) -> List[pathlib.Path]:
@@ -260,10 +272,9 @@ def paths_at(entry: Entry, when: Optional[str]) -> List[pathlib.Path]:
     return []
 
 
-def _is_receipt(path: pathlib.Path) -> bool:
+def _is_receipt(path: pathlib.Path, said: Said) -> bool:
     """Whether a platform wrote a file itself, about what was handed in."""
-    said = said_by_name(path)
-    return said is not None and not said.file and path.is_file() and path.suffix != ".zip"
+    return bool(said.student) and not said.file and path.is_file() and path.suffix != ".zip"
 
 
 def _apart(entry: Entry, taken: Set[str]) -> Entry:

@@ -15,7 +15,7 @@ import pathlib
 import re
 import shutil
 import stat
-from typing import IO, List, Optional, Sequence
+from typing import IO, List, Optional, Sequence, Set
 
 from conclave.submissions.stage_files import decoded, is_source
 
@@ -53,6 +53,7 @@ class _Into:
         self.folder = folder
         self.findings: List[str] = []
         self.broken: List[str] = []  # archives that gave nothing
+        self.truncated: Set[pathlib.Path] = set()  # Only their first bytes were kept.
         self._files = self._bytes = self._members = self._read = 0
 
     def tell(self, sentence: str) -> None:
@@ -140,6 +141,7 @@ class _Into:
                 if parts[-1].lower().endswith(_READ_AS_TEXT):
                     return None
                 file.truncate(len(head))  # it shows what it was
+                self.truncated.add(self.folder.joinpath(*parts))
                 break
             if self._bytes > MAX_BYTES:
                 raise Refused("the submission is larger than "
@@ -194,6 +196,10 @@ class _Into:
 def unpack(entry: Entry, folder: pathlib.Path) -> List[str]:
     """Fills a new folder; returns a sentence for each thing left out.
     Refused."""
+    return _unpacked(entry, folder).findings
+
+
+def _unpacked(entry: Entry, folder: pathlib.Path) -> _Into:
     folder.mkdir(parents=True)
     into = _Into(folder)
     attempt = entry.attempt
@@ -207,14 +213,14 @@ def unpack(entry: Entry, folder: pathlib.Path) -> List[str]:
             elif path.is_dir():
                 _copy_folder(path, into, len(paths) > 1)
             else:
-                _take_file(path, into, len(paths) > 1)
+                _take_file(path, own_name(path, entry.id), into, len(paths) > 1)
         except Broken as error:
             if len(paths) == 1:
                 raise Refused(str(error)) from None
             into.give_up(str(error))
     if into.broken and not any(map(is_source, _names(folder))):
         raise Refused(into.broken[0])
-    return into.findings
+    return into
 
 
 def fingerprint(entry: Entry) -> str:
@@ -274,13 +280,12 @@ def _copy_folder(top: pathlib.Path, into: _Into, apart: bool) -> None:
                 into.put([top.name] * apart + parts, source)
 
 
-def _take_file(path: pathlib.Path, into: _Into, apart: bool) -> None:
+def _take_file(path: pathlib.Path, name: str, into: _Into, apart: bool) -> None:
     """One file: an archive, or something without anything around it."""
     if path.stat().st_size > MAX_ARCHIVE_BYTES:
         raise Refused(f"{ascii(path.name)} is larger than "
                       f"{MAX_ARCHIVE_BYTES >> 20} MiB; submit only source "
                       "files")
-    name = own_name(path)
     with archives.opened(path) as file:
         head = file.read(archives.HEAD_BYTES)
         file.seek(0)

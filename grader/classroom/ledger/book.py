@@ -12,7 +12,7 @@ the changes have been printed, so that a command that fails hides none.
 from __future__ import annotations
 
 import pathlib
-from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..common import cells, sheet
 from ..common.trouble import Trouble
@@ -33,7 +33,9 @@ class Change(NamedTuple):
     def cells(self) -> Tuple[str, str, str, str]:
         """The student, both grades and the cause."""
         before, after = self
-        if after["grade"] == DROPPED:
+        if after.get("is_test_student"):
+            cause = "Canvas's test student is left out of uploads and totals"
+        elif after["grade"] == DROPPED:
             cause = "off the roster, so left out of uploads and totals"
         elif after["grade"] == REMOVED:
             cause = "no submission, roster or team has this student any more"
@@ -56,6 +58,16 @@ def start(results: pathlib.Path) -> None:
         if not (results / store.REPORTED).exists():
             store.write_json(results / store.REPORTED, {
                 "students": list(_read_reported(results).history.values())})
+
+
+def _forget(results: pathlib.Path, split: Mapping[str, str]) -> None:
+    """Drops the rows under a former name, if the new name has some."""
+    with store.locked(results, "ledger"):
+        data = store.read_json(results / store.REPORTED)
+        names = {history[-1]["student"] for history in data["students"]}
+        data["students"] = [history for history in data["students"]
+                            if split.get(history[-1]["student"]) not in names]
+        store.write_json(results / store.REPORTED, data)
 
 
 class Ledger:
@@ -240,7 +252,7 @@ def _paired(current: Sequence[Row], earlier: Sequence[Row]) -> List[Change]:
 def _is_news(change: Change) -> bool:
     before, after = change
     if not before and after["grade"] == DROPPED:  # an earlier lab lists it
-        return bool(after["work"])
+        return bool(after["work"]) and not after.get("is_test_student")
     return rows.is_changed(before, after) and \
         (before.get("grade"), after["grade"]) != (DROPPED, REMOVED)
 

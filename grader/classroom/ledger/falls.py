@@ -31,6 +31,8 @@ def is_unrequested(history: Sequence[Row], after: Row, requests: Requests
         return False
     if after["grade"] == rows.REMOVED:
         return not requests.withdrawn
+    if after.get("selected", "") not in ("", graded[-1].get("selected")):
+        return False  # A new override selects this attempt.
     causes = [name for name in rows.causes(graded[-1], after)
               if name != "deadline" or not _is_extended(graded[-1], after)]
     if graded[-1].get("teams") and after.get("teams") and "work" in causes:

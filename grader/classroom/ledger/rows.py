@@ -83,13 +83,15 @@ def of_class(grades: Class) -> List[Row]:
     for over in grades.policy.overrides:
         decisions.setdefault(over.student, []).append(over)
     late = grades.policy.late
-    found = [{**_row(one, {}), "grade": DROPPED} for one in grades.dropped]
+    found = [{**_row(one, {}, is_test_student=one.meta.get("is_test_student")),
+              "grade": DROPPED} for one in grades.dropped]
     for one in grades.rows:
         mark = grades.mark_of(one.student)
         penalty = mark.penalty
         found.append(_row(
             one, mark.as_json(), partner=one.meta.get("with"),
             teams="platform" if one.meta.get("is_platforms_team") else "",
+            selected=one.meta.get("selected"),
             tests=one.labs and f"{one.score:g} of {one.max_score:g}",
             points=_entries(
                 (name, f"{column.score:g} of {column.max_score:g}")
@@ -189,6 +191,11 @@ def causes(before: Row, after: Row) -> List[str]:
 
 def describe(name: str, before: Row, after: Row) -> str:
     """How a column changed, without the entries that stayed."""
+    if name == "work":  # These two columns have digests.
+        return "other files were graded" if before[name] and after[name] else \
+            "a new submission" if after[name] else "no files were graded"
+    if name == "options":
+        return "graded with another kit, course file or options"
     old, new = (collections.Counter(row[name].split(SEPARATOR))
                 for row in (before, after))
     return f"{name}: " + " -> ".join(

@@ -42,7 +42,15 @@ def about_history(rows: Sequence[Graded], choice: Choice, is_complete: bool
                   ) -> Iterator[str]:
     """`is_complete`: the last download lists all of their attempts."""
     attempt, is_listed = choice.winner.attempt, choice.winner.is_listed
-    if choice.too_late and not (is_complete and is_listed):
+    if choice.is_selected:
+        return
+    if choice.lacks_code:
+        yield notice(
+            "no-code", "{}: the last upload has no usable code, so an earlier "
+            "upload counts, with its own time. The written answers of the "
+            'last upload count too; an override with "attempt" selects '
+            "another upload", _labels(rows))
+    elif choice.too_late and not (is_complete and is_listed):
         last = times.from_iso(choice.too_late[0].when or "")
         yield notice(
             "earlier-work", "{}: {}, but earlier work may exist that the "

@@ -8,11 +8,12 @@ attempt may be an earlier one, or one that came with another directory.
 from __future__ import annotations
 
 import pathlib
-from typing import Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
+from typing import (AbstractSet, Dict, Iterator, List, Mapping, Optional,
+                    Sequence, Tuple)
 
 from ..intake.attempt import (COMMIT, DOWNLOAD, FILES, MISSING, SAVED, TAG,
                               Attempt, from_json, graded_in)
-from ..results import history, pending, store
+from ..results import _inspections, history, pending, store
 from ..results.history import History, Record
 from ..results.store import Graded
 from ..roster import identity, people
@@ -26,8 +27,11 @@ _PLACES = (DOWNLOAD, FILES, SAVED, MISSING)
 
 def collect(results: pathlib.Path, uploads: Sequence[Graded],
             authors: Mapping[str, Tuple[str, ...]], records: History,
-            late: Optional[Late]) -> List[Attempt]:
-    """`authors` has the students whom each upload names, by its directory."""
+            late: Optional[Late], selecting: AbstractSet[str]
+            ) -> List[Attempt]:
+    """`authors` has the students whom each upload names, by its directory.
+    `selecting` are the students whose attempt an override selects."""
+    without_code = _inspections.without_code(results)
     newest: Dict[str, str] = {}  # An old group may still list a student.
     for upload in uploads:
         for name in () if is_gone(upload) else authors[submitter(upload)]:
@@ -36,7 +40,11 @@ def collect(results: pathlib.Path, uploads: Sequence[Graded],
     for upload in uploads:
         home = submitter(upload)
         names, own_records = authors[home], records.get(home, ())
-        own = _of_upload(results, upload, names, own_records, late)
+        needs_all = upload.meta.get("upload") in without_code or \
+            not selecting.isdisjoint(names)
+        own = [_inspected(upload, attempt, without_code)
+               for attempt in _of_upload(results, upload, names, own_records,
+                                         late, needs_all)]
         if is_gone(upload):
             own = _left_behind(upload, own, own_records)
             last_of = tuple(name for name in names if name not in newest)
@@ -77,6 +85,16 @@ def _was_selected(upload: Graded, attempt: Attempt) -> bool:
         graded.kind == attempt.kind == DOWNLOAD or graded[:3] == attempt[:3])
 
 
+def _inspected(upload: Graded, attempt: Attempt, without_code: AbstractSet[str]
+               ) -> Attempt:
+    key = upload.meta.get("upload") if attempt.kind == DOWNLOAD \
+        else f"{attempt.kind}/{attempt.id}"
+    # A lab's tests may give points for changes in an earlier lab's files.
+    has_points = has_result(upload, attempt) and upload.meta.get("score")
+    return attempt._replace(without_code=str(key)) \
+        if key in without_code and not has_points else attempt
+
+
 def _when(upload: Graded) -> str:
     return str(upload.meta.get("when") or "")
 
@@ -94,9 +112,10 @@ def _has_names(upload: Graded) -> bool:
 
 
 def _of_upload(results: pathlib.Path, upload: Graded, authors: Tuple[str, ...],
-               records: Sequence[Record], late: Optional[Late]
+               records: Sequence[Record], late: Optional[Late], needs_all: bool
                ) -> List[Attempt]:
-    """The last attempt comes first."""
+    """The last attempt comes first. With `needs_all`, saved files are an
+    attempt even if no time tells them from the last upload."""
     meta, is_late = upload.meta, bool(upload.meta.get("late"))
     last = Attempt(
         DOWNLOAD, _paths(upload), repeats.last_time(upload, late), is_late,
@@ -109,7 +128,7 @@ def _of_upload(results: pathlib.Path, upload: Graded, authors: Tuple[str, ...],
             last = last._replace(authors=_union(last.authors, record.authors))
     found = list(_in_download(upload, last))
     for record in reversed(records):
-        found += _recorded(results, upload, last, record, late)
+        found += _recorded(results, upload, last, record, late, needs_all)
     if repeats.source_of(upload, late) == store.LATE:  # That time is final.
         found = [attempt._replace(digests=()) for attempt in found]
     listed = meta.get("attempt_times", {})  # by version, from a table
@@ -136,7 +155,8 @@ def _in_download(upload: Graded, last: Attempt) -> Iterator[Attempt]:
 
 
 def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
-              record: Record, late: Optional[Late]) -> List[Attempt]:
+              record: Record, late: Optional[Late], needs_all: bool
+              ) -> List[Attempt]:
     """The attempts of an earlier download, one for each of its times."""
     meta = upload.meta
     is_canvas = identity.platform_of(upload) == people.CANVAS
@@ -158,6 +178,8 @@ def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
                   if when != last.when or is_own_time][-1:]
         if attempt.is_punctual and "" in record.times:
             whens.append("")
+        if needs_all and not whens:
+            whens = record.times[-1:] or [""]
         if not record.work:
             attempt = attempt._replace(kind=MISSING)
         elif not (history.files_of(results, last.home, record.work).is_dir()

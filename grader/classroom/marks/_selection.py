@@ -5,8 +5,9 @@
 Nothing else chooses among attempts. The function is pure: grading calls it to
 learn which files to grade, and every report calls it again.
 
-1. Each uploader has one finalist: the last upload, unless an earlier attempt
-   is too late for fewer of the students who would share it.
+1. Each uploader has one finalist: the last upload, unless it has no code, or
+   an earlier attempt is too late for fewer of the students who would share it.
+   An attempt that an override selects is its team's only finalist.
 2. In a team that the staff have listed, the best finalist counts for all
    members. A group on a platform shares only what it submitted together, so a
    student who changes groups takes his or her own attempts along.
@@ -49,6 +50,7 @@ class Policy(NamedTuple):
     is_too_late: Callable[[str, str], bool]  # for a student, at an ISO time
     due: Optional[datetime.datetime] = None  # in the course's zone
     commit_limits: Mapping[str, CommitLimit] = {}  # by the clone's home
+    selected: Mapping[str, Attempt] = {}  # by overrides, for these students
 
 
 class Why(enum.Enum):
@@ -99,6 +101,12 @@ class Choice(NamedTuple):
     # The members because of whom a last upload was passed over, although it
     # earns points for the others.
     shut_out: Tuple[str, ...]
+    is_selected: bool = False   # by an override
+    # The other attempts that have no code, but whose written work counts. The
+    # later ones replace the winner's, and the others only fill its gaps.
+    later_writing: Tuple[Attempt, ...] = ()
+    other_writing: Tuple[Attempt, ...] = ()
+    lacks_code: bool = False    # That is why the last upload does not count.
 
 
 class Selection(NamedTuple):
@@ -157,6 +165,8 @@ class _Contest:
                  commits: Mapping[str, Sequence[Attempt]], policy: Policy):
         self._team, self._policy = team, policy
         self._by_author, self._commits = by_author, commits
+        self._selected = next((policy.selected[name] for name in team.members
+                               if name in policy.selected), None)
 
     def _moment(self, attempt: Attempt) -> datetime.datetime:
         return moment(attempt.when, self._policy.due)
@@ -182,6 +192,11 @@ class _Contest:
                 if uploader in attempt.last_of]
 
     def finalists(self, needs_files: bool) -> List[Finalist]:
+        selected = self._selected
+        if selected and (selected.has_files or not needs_files):
+            return [Finalist(uploader, selected)
+                    for uploader in self._team.uploaders
+                    if selected in self._by_author.get(uploader, ())][:1]
         found = []
         for uploader in self._team.uploaders:
             own = [attempt for attempt in self._by_author.get(uploader, ())
@@ -203,13 +218,14 @@ class _Contest:
             # A group's repository comes before the work of a former group.
             is_in_repository = attempt.kind == TAG and \
                 uploader in attempt.listed_for
-            return (is_useful,
+            return (is_useful and not attempt.without_code, is_useful,
                     -len(self._shut_out(attempt)) if is_useful else 0,
                     uploader in attempt.last_of, is_in_repository,
                     attempt.version, time, attempt.serial, attempt.is_listed)
 
         unbeatable = [attempt for attempt in own if uploader in attempt.last_of
-                      and not self._shut_out(attempt)]
+                      and not self._shut_out(attempt)
+                      and not attempt.without_code]
         return max(unbeatable or own, key=rank)
 
     def _commit_of(self, attempt: Attempt) -> Attempt:
@@ -229,7 +245,8 @@ class _Contest:
     def _rank(self, finalist: Finalist) -> _Rank:
         attempt = finalist.attempt
         is_preferred = finalist.uploader in self._team.preferred
-        has_work = attempt.has_work or is_preferred
+        has_work = is_preferred or \
+            attempt.has_work and not attempt.without_code
         return _Rank(has_work and not self._is_worthless(attempt),
                      -len(self._shut_out(attempt)), has_work, is_preferred,
                      attempt.is_late and not attempt.when,
@@ -268,7 +285,35 @@ class _Contest:
             winner, when, self._reason(winner, first), first,
             None if ideal.has_files else ideal, self._untimed(winner, when),
             tuple(reversed(rivals.values())), too_late,
-            self._passed_over_for(too_late, best.attempt))
+            self._passed_over_for(too_late, best.attempt),
+            winner.attempt == self._selected, *self._writing(winner),
+            self._lacks_code(winner))
+
+    def _lacks_code(self, winner: Finalist) -> bool:
+        last_uploads = self._last_uploads(winner.uploader)
+        return bool(last_uploads) and not winner.is_last and all(
+            last.without_code and not self._shut_out(last)
+            for last in last_uploads)
+
+    def _writing(self, winner: Finalist
+                 ) -> Tuple[Tuple[Attempt, ...], Tuple[Attempt, ...]]:
+        """Choice.later_writing and Choice.other_writing, the oldest first."""
+        def order(attempt: Attempt) -> Tuple[object, ...]:
+            return self._moment(attempt), attempt.serial, attempt.version
+
+        later, others = [], []
+        for uploader in self._team.uploaders:
+            for attempt in self._by_author.get(uploader, ()):
+                if not attempt.without_code or attempt == winner.attempt or \
+                        self._shut_out(attempt):
+                    continue
+                if order(attempt) > order(winner.attempt) or \
+                        winner.uploader in attempt.last_of:
+                    later.append(attempt)
+                else:
+                    others.append(attempt)
+        return (tuple(sorted(later, key=order)),
+                tuple(sorted(others, key=order)))
 
     def _passed_over_for(self, too_late: Sequence[Attempt], best: Attempt
                          ) -> Tuple[str, ...]:
@@ -321,6 +366,13 @@ class _Contest:
 
     def _reason(self, winner: Finalist, first: Optional[Attempt]) -> str:
         attempt = winner.attempt
+        which = f"the submission of {times.from_iso(attempt.when)}" \
+            if attempt.when else "an earlier submission"
+        if attempt == self._selected:
+            return ("the last submission" if winner.is_last else which
+                    ) + " was graded, because an override selects it"
+        if self._lacks_code(winner):
+            return f"{which} was graded, because the last has no usable code"
         if first:
             return "the same files were first submitted " + (
                 f"at {times.from_iso(first.when)}" if first.when
@@ -332,8 +384,6 @@ class _Contest:
         last_uploads = self._last_uploads(winner.uploader)
         if winner.is_last or not last_uploads:
             return ""
-        which = f"the submission of {times.from_iso(attempt.when)}" \
-            if attempt.when else "an earlier submission"
         is_lost = not any(last.has_files for last in last_uploads)
         return f"{which} was graded, because " + (
             "the files of the last are missing" if is_lost

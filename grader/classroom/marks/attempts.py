@@ -19,28 +19,32 @@ from typing import Container, Dict, List, Optional, Sequence, Tuple
 
 from conclave.common import times
 
+from ..common.trouble import CONFLICT, Trouble
 from ..intake.attempt import (COMMIT, DOWNLOAD, FILES, SAVED, TAG, Attempt,
                               is_plain_clone)
-from ..results import history, store
+from ..results import _inspections, history, store
 from ..results.sources import Sources
 from ..results.store import Graded
 from ..roster import identity, people
-from . import (_attempt_notices, _known_attempts, _selection, lateness,
-               partners, repeats)
+from . import (_attempt_notices, _known_attempts, _moodle_status,
+               _selected_attempt, _selection, lateness, partners, repeats)
 from ._known_attempts import has_result, is_gone
 from .lateness import Late
+from .overrides import _ATTEMPT, Override
 from .partners import Team, submitter
 from ._selection import Choice
 
-OTHER_ATTEMPT = ("with these times and deadlines, another attempt or commit "
-                 "counts; run the grading command again")
+OTHER_ATTEMPT = ("with these times, deadlines and overrides, another attempt "
+                 "or commit counts; run the grading command again")
+_OTHER_ZONE = "moodle, in a doubtful zone"  # as the source of a time
 
 
 class Attempts:
     """The attempts of one lab."""
 
     def __init__(self, results: pathlib.Path, teams: Sequence[Team],
-                 late: Optional[Late], own: Optional[Sequence[Graded]] = None):
+                 late: Optional[Late], own: Optional[Sequence[Graded]] = None,
+                 overrides: Sequence[Override] = ()):
         """`own` has a row for each directory of results. The rows in `teams`
         also have the names and times of the input files."""
         if own is None:
@@ -62,7 +66,41 @@ class Attempts:
             self._uploads[name] = members[0]
             self._authors[name] = tuple(row.student for row in members)
         self._sources: Optional[Sources] = None
+        self._overrides: Dict[str, Override] = {}  # that select an attempt
+        self._add_overrides([override for override in overrides
+                             if override.what == _ATTEMPT])
+        self._zone_warnings = _moodle_status.warnings(
+            list(self._rows.values()), late)
         self._selection = self._select()
+
+    def _sharers(self, student: str) -> List[str]:
+        team = next(team for team in self._teams if any(
+            row.student == student for row in team.members))
+        return [row.student for row in team.members] if team.is_listed \
+            else [student]
+
+    def _add_overrides(self, overrides: Sequence[Override]) -> None:
+        """Raises Trouble."""
+        directory = identity.Directory(
+            list(self._rows.values()) if overrides else [])
+        for override in overrides:
+            for student in self._sharers(
+                    directory.find(override.student, override.where)):
+                other = self._overrides.setdefault(student, override)
+                if other.name != override.name:
+                    raise Trouble(f"{other.where} and {override.where} select "
+                                  f"different attempts; {CONFLICT}")
+
+    def _selected(self, known: Sequence[Attempt]) -> Dict[str, Attempt]:
+        """Raises Trouble."""
+        found = {}
+        for student, override in self._overrides.items():
+            authors = set(self._sharers(student))
+            found[student] = _selected_attempt.find(
+                override, [attempt for attempt in known
+                           if not authors.isdisjoint(attempt.authors)],
+                self._late.zone if self._late else datetime.timezone.utc)
+        return found
 
     def _select(self) -> _selection.Selection:
         late = self._late
@@ -82,13 +120,14 @@ class Attempts:
                         upload, late) else "submission time")
         enrolled = {name for name, row in self._rows.items()
                     if not row.meta.get("dropped")}
+        known = _known_attempts.collect(
+            self._results, list(self._uploads.values()), self._authors,
+            self._history, late, self._overrides.keys())
         return _selection.select(
-            _known_attempts.collect(
-                self._results, list(self._uploads.values()), self._authors,
-                self._history, late),
-            map(_as_facts, self._teams),
+            known, map(_as_facts, self._teams),
             _selection.Policy(enrolled, is_too_late,
-                              late.due if late else None, limits))
+                              late.due if late else None,
+                              limits, self._selected(known)))
 
     def _records(self, name: str) -> List[history.Record]:
         return self._history.get(name, [])
@@ -178,7 +217,7 @@ class Attempts:
     def rows(self) -> Tuple[List[Graded], List[str]]:
         """Each student's row with the result that counts, and warnings."""
         rows: List[Graded] = []
-        warnings: List[str] = []
+        warnings = list(self._zone_warnings)
         for team in self._teams:
             sharers: Dict[Tuple[Attempt, bool, str], List[Graded]] = {}
             for member in team.members:
@@ -209,9 +248,14 @@ class Attempts:
             and not is_gone(upload)
         uploaders = set(map(submitter, team.uploads))
         rows = [partners.share(upload, member) for member in members]
+        reason = choice.reason
+        written = self._written_work(team, choice, upload)
+        if choice.is_selected:
+            reason += f": {self._overrides[members[0].student].because}"
         for row in rows:
             row.meta.update(
-                pending=pending, reason=choice.reason,
+                pending=pending, reason=reason, written_work=written,
+                selected=attempt.id if choice.is_selected else "",
                 needs_time=choice.untimed == attempt,
                 is_platforms_team=not team.is_listed
                 and "has_history" in upload.meta,
@@ -224,6 +268,22 @@ class Attempts:
                 row.meta.update(counted_time=choice.when,
                                 late=attempt.is_late and not choice.first)
         return rows
+
+    def _written_work(self, team: Team, choice: Choice, upload: Graded
+                      ) -> List[pathlib.Path]:
+        """The directories with written work. A later one's files count."""
+        def places(attempts: Sequence[Attempt]) -> List[pathlib.Path]:
+            return [_inspections.written_work(self._results, attempt.home,
+                                              attempt.without_code)
+                    for attempt in attempts]
+
+        found = []
+        if not choice.too_late:  # Otherwise these may have come too late.
+            for home in map(submitter, team.uploads):
+                found += _inspections.all_written_work(self._results, home)
+        return [*found, *places(choice.other_writing),
+                (upload.source or upload.folder) / store.ANSWERS,
+                *places(choice.later_writing)]
 
     def _why_pending(self, choice: Choice, result: Optional[Graded]) -> str:
         if self._sources is None:
@@ -265,6 +325,8 @@ class Attempts:
 
     def record(self) -> None:
         """Stores the time that a report has used for each download."""
+        doubts_zone = self._sources and self._sources.review(
+            self._zone_warnings)
         for name, upload in self._uploads.items():
             if upload.meta.get("pending") or name in self._outdated or \
                     not upload.meta.get("sha256"):
@@ -283,6 +345,8 @@ class Attempts:
             record.times = [*(old for old in record.times
                               if old != when and (old or is_on_time)), when]
             record.source = repeats.source_of(upload, self._late)
+            if doubts_zone and record.source == people.MOODLE:
+                record.source = _OTHER_ZONE  # A new worksheet may correct it.
             record.is_timed_by_moodle = record.source == people.MOODLE
         history.write(self._results, self._history)
 

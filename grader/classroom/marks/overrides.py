@@ -9,6 +9,7 @@
     {"student": "dee", "total": "excused", "reason": "Joined late"}
     {"student": "eve", "total": "held", "reason": "Integrity review"}
     {"student": "carla", "with": "bob", "reason": "Partners"}
+    {"student": "fay", "attempt": "2026-10-01 22:15", "reason": "Wrong file"}
 
 read_overrides() checks the form. resolved() then checks every name against the
 results: an entry that would do nothing is an error. docs/manual-points.md has
@@ -38,7 +39,9 @@ from ..results.store import Graded
 from ..roster.identity import Directory
 
 EVERYBODY, FULL, EXCUSED, HELD = "*", "full", "EX", "held"
-TEST, PART, LAB, TOTAL, WITH = _WHAT = ("test", "part", "lab", "total", "with")
+TEST, PART, LAB, TOTAL, WITH = "test", "part", "lab", "total", "with"
+_ATTEMPT = "attempt"
+_WHAT = (TEST, PART, LAB, TOTAL, WITH, _ATTEMPT)
 SAFETY, WAIVED = "safety", "waived"
 _KEYS = ("student", *_WHAT, "score", "worth", "total_stays", "was", "reason",
          "by", "date", SAFETY)
@@ -73,7 +76,7 @@ class Override:
 
     student: str                  # or EVERYBODY
     what: str                     # TEST (also parts), LAB, SAFETY, TOTAL, WITH
-    name: str                     # of the tests, the lab or the partner
+    name: str                     # of the tests, lab, partner or attempt
     score: Score
     was: Optional[float]
     reason: str
@@ -156,11 +159,11 @@ def _points(data: Mapping[str, Any], what: str, where: str
             raise Trouble(f'{where}: "worth" requires "test" or "part", and '
                           '"student": "*"; omit "score"')
         return Score(), number(data["worth"], f'{where}: "worth"')
-    if what in (WITH, TOTAL) and "score" in data:
+    if what in (WITH, TOTAL, _ATTEMPT) and "score" in data:
         raise Trouble(f'{where}: "{what}" takes no "score"')
-    if what == WITH:
+    if what in (WITH, _ATTEMPT):
         if data["student"] == EVERYBODY:
-            raise Trouble(f'{where}: "with" requires one student, not "*"')
+            raise Trouble(f'{where}: "{what}" requires one student, not "*"')
         return Score(), None
     if str(data.get(TOTAL)).lower() in ("excused", EXCUSED.lower()):
         if data["student"] == EVERYBODY:
@@ -205,7 +208,7 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
     with_safety = {lab["name"] for student in graded for lab in student.labs
                    if scoring.deduction_of(lab).percent}
     priced: Dict[str, Override] = {}
-    for over in (one for one in overrides if one.what != WITH):
+    for over in (one for one in overrides if one.what not in (WITH, _ATTEMPT)):
         if over.student != EVERYBODY:
             over = dataclasses.replace(
                 over, student=directory.find(over.student, over.where))

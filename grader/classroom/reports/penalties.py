@@ -48,7 +48,8 @@ class Term:
         labs = list(marks.full_marks(own))
         teams, warnings = everyone(results, own, inputs, labs)
         late = self.policy(results, inputs, teams, labs, warnings)
-        submitted = attempts.Attempts(results, teams, late, own)
+        submitted = attempts.Attempts(results, teams, late, own,
+                                      inputs.overrides)
         submitted.hold_back(inputs.sources)
         rows, chosen = submitted.rows()
         directory = identity.Directory(rows)
@@ -104,7 +105,8 @@ class Term:
         inputs = self.inputs(results)
         teams, _ = everyone(results, own, inputs, labs)
         late = self.policy(results, inputs, teams, labs, [])
-        submitted = attempts.Attempts(results, teams, late, own)
+        submitted = attempts.Attempts(results, teams, late, own,
+                                      inputs.overrides)
         if late and late.earlier:  # Its slip days may select another attempt.
             submitted.hold_back(inputs.sources)
         rows, _ = submitted.rows()
@@ -158,7 +160,7 @@ def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
     teams, _ = everyone(inputs.results, own, inputs, labs)
     term = Term(inputs.plan, inputs.table_format)
     return attempts.Attempts(inputs.results, teams, term.policy(
-        inputs.results, inputs, teams, labs, []), own)
+        inputs.results, inputs, teams, labs, []), own, inputs.overrides)
 
 
 def _locate(inputs: Inputs, name: str) -> pathlib.Path:

@@ -13,12 +13,15 @@ from ..results.store import Graded
 from .identity import (Index, id_key, ids_of, label, names_of, number_of,
                        platform_of)
 from .matching import id_shapes
-from .people import CANVAS, MOODLE
+from .people import BRIGHTSPACE, CANVAS, MOODLE
 
 
 def lasting_ids(one: Graded) -> List[str]:
     """The ids that stay the same throughout a term."""
-    return list(dict.fromkeys([*ids_of(one), *canvas_ids(one)]))
+    ids = [*ids_of(one), *canvas_ids(one)]
+    if platform_of(one) == BRIGHTSPACE and number_of(one):
+        ids.append(number_of(one))
+    return list(dict.fromkeys(ids))
 
 
 def canvas_ids(one: Graded) -> List[str]:

@@ -50,4 +50,5 @@ def flag(rows: Sequence[Graded], left: Roster, current: Sequence[Roster]
     for roster in current:
         dropped &= {one.student for one in match(roster, rows).strangers}
     for one in rows:
-        one.meta["dropped"] = one.student in dropped
+        one.meta["dropped"] = one.student in dropped or \
+            "is_test_student" in one.meta

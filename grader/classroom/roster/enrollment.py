@@ -12,7 +12,8 @@ from __future__ import annotations
 import collections
 import dataclasses
 import pathlib
-from typing import Any, Dict, List, Sequence, Set, Tuple
+import re
+from typing import Any, Container, Dict, List, Sequence, Set, Tuple
 
 from ..common.notice import notice
 from ..common.trouble import CONFLICT, Trouble
@@ -40,10 +41,26 @@ class Kept:
     roster: Roster
     comma: str = ","
     time_headings: Sequence[str] = ()
+    test_students: Sequence[str] = ()  # their numbers
 
 
 def is_student(person: Person) -> bool:
-    return person.name != _TEST_STUDENT
+    """Canvas translates its test student's name, but the login is a digest."""
+    login = person.id_columns.get("SIS Login ID", "")
+    return person.name != _TEST_STUDENT and \
+        not re.fullmatch("[0-9a-f]{40}", login)
+
+
+def _flag_test_students(rows: Sequence[Graded], numbers: Container[str]
+                        ) -> None:
+    """`numbers` are the test students in the gradebooks. Reports leave their
+    uploads out, as they do those of students who have dropped the course."""
+    for row in rows:
+        if platform_of(row) == CANVAS and (
+                number_of(row) in numbers
+                or bare_name(row) == "studenttest"
+                and not row.meta.get("names")):
+            row.meta.update(dropped=True, is_test_student=True)
 
 
 def load(results: pathlib.Path) -> List[Kept]:
@@ -83,7 +100,9 @@ def without(old: Sequence[Kept], roster: Roster) -> List[Kept]:
 def kept(roster: Roster) -> Kept:
     return Kept(dataclasses.replace(roster, people=list(filter(
         is_student, roster.people))),
-        roster.sheet.comma if roster.sheet else ",")
+        roster.sheet.comma if roster.sheet else ",",
+        test_students=[person.number for person in roster.people
+                       if not is_student(person)])
 
 
 def save(results: pathlib.Path, lists: Sequence[Kept]) -> None:
@@ -146,6 +165,9 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
                                         usual)
                 matched.append((one, found.people[one.student], roster))
     warnings += _mixed_up(rows, matched)
+    _flag_test_students(rows, {number for each in kept
+                               for number in each.test_students})
+    listed.update(row.student for row in rows if "is_test_student" in row.meta)
     # A table of times for Canvas needs only the work that Canvas flags.
     has_only_times = all(person.when or person.until
                          for roster in rosters for person in roster.people)
@@ -165,10 +187,17 @@ def _mixed_up(rows: Sequence[Graded],
     index = Index()
     for at, one in enumerate(rows):
         index.add(at, names_of(one), ())
+    listed_as = {(roster.name, row.student): name_keys(person.name)
+                 for row, person, roster in matched}
     warnings = []
     for one, person, roster in matched:
-        if person.name in (*person.ids, person.label) or \
-                all(rows[at] is one for at in index.by_name(person.name)):
+        # A namesake who has a separate row, with another id, explains a name.
+        others = [rows[at] for at in index.by_name(person.name)
+                  if rows[at] is not one]
+        if roster.kind != PLAIN or person.name in person.ids or all(
+                listed_as.get((roster.name, row.student))
+                == name_keys(person.name) and not row.meta.get("absent")
+                for row in others):
             continue
         # Without a platform, the directory's name may be a login.
         known = [*sorted(one.meta.get("names", ())),
@@ -229,6 +258,8 @@ def _take_times(one: Graded, person: Person, roster: Roster, deadline: str
     the later list wins, as it did then. Trouble."""
     warnings = []
     meta = one.meta
+    if person.status and person.when:
+        meta["moodle_status"] = person.status
     if person.attempt_times and meta.get("version"):
         meta["attempt_times"] = {**meta.get("attempt_times", {}),
                                  **person.attempt_times}

@@ -16,8 +16,8 @@ from typing import Dict, List, Sequence, Set, Tuple
 
 from ..common.notice import notice
 from ..results.store import Graded
-from .identity import (Index, bare_name, id_key, ids_of, label, name_keys,
-                       names_of, number_of, platform_of, words_of)
+from .identity import (Index, _bare_names, bare_name, id_key, ids_of, label,
+                       name_keys, names_of, number_of, platform_of, words_of)
 from .people import CANVAS, MOODLE, PLAIN, Person, Roster
 
 
@@ -94,13 +94,18 @@ def other_assignment(roster: Roster, graded: Sequence[Graded]) -> List[str]:
 
 def may_be_canvas_group(one: Graded) -> bool:
     """Canvas names a group's file after the group, with one member's id."""
-    names, ours = one.meta.get("names"), "".join(words_of(bare_name(one)))
+    names = one.meta.get("names")
     if platform_of(one) != CANVAS or not names or one.meta.get("absent") or \
             one.meta.get("with") or one.student == number_of(one):
         return False
-    return not any(ours in name_keys(name) or sum(
-        len(word) for word in words_of(name) if word in ours) > len(ours) / 2
-        for name in names)
+    for text in _bare_names(one):
+        ours = "".join(words_of(text))
+        if any(ours in name_keys(name) or sum(
+                len(word) for word in words_of(name) if word in ours)
+               > len(ours) / 2
+               for name in names):
+            return False
+    return True
 
 
 def _place(person: Person) -> str:
@@ -131,9 +136,14 @@ class _Matcher:
         is the group's, and may equal that of an unrelated participant."""
         if platform_of(one) != MOODLE or one.meta.get("with"):
             return set()
-        name = "".join(words_of(bare_name(one)))
-        return {at for at in self._groups.by_name(bare_name(one))
-                if "".join(words_of(self._roster.people[at].group)) == name}
+        # A worksheet may be older than the download.
+        for text in reversed(_bare_names(one)):
+            name = "".join(words_of(text))
+            found = {at for at in self._groups.by_name(text) if name
+                     == "".join(words_of(self._roster.people[at].group))}
+            if found:
+                return found
+        return set()
 
     def people(self, one: Graded) -> Tuple[Set[int], bool]:
         """Who a student may be, and whether an id says so."""
@@ -145,7 +155,7 @@ class _Matcher:
         by_id = [found
                  for found in map(
                      self._index.by_id,
-                     (one.student, *ids_of(one),
+                     (one.student, *one.meta.get("labels", ()), *ids_of(one),
                       *(one.meta.get("numbers", ())
                         if self._roster.kind == PLAIN else ())))
                  if found]

@@ -53,9 +53,10 @@ class WithIntake(IntakeClass):
         return f"d{day} --lab rpc --moodle w.csv"
 
     def worksheet(self, day, number=7):
+        status = f" - {day - 2} days 9 hours late" if day > 1 else ""
         self.write("w.csv", "Identifier,Full name,Status,Grade,Maximum grade,"
                    "Last modified (submission),Last modified (grade)\n"
-                   f"Participant {number},bob,Submitted,,10,"
+                   f"Participant {number},bob,Submitted{status},,10,"
                    f"2026-10-0{day} 9:00,-\n")
 
     def each_platform(self):

@@ -108,7 +108,7 @@ class Grading(WithDeadlines):
                 ("partners =", "partners = ann, bob", 1, ""),
                 ("", "safety_percent = off", 1, "`safety_percent` of"),
                 ("safety_percent = 15", "safety_percent = off", 1, ""),
-                ("", "closed_after_days = 9", 8, "ann submitted too late"),
+                ("", "closed_after_days = 9", 8, "ann under [lab"),
                 ("", "closed_after_days = 9", 3, ""),
                 ("closed_after_days = 5", "closed_after_days = 9", 8, ""),
                 ("", "extensions = bob: 2025-03-12", 8, "bob submitted too")):

@@ -75,7 +75,7 @@ class Gradescope(Class):
     def test_a_late_group_leaves_each_member_the_own_work(self):
         self.export("d", (4, 1, "ann"), (6, 1, "bob"))
         said = self.export("e", (9, 9, "ann bob"))
-        self.assertRegex(said, "warning: bob: .* earlier work may exist")
+        self.assertRegex(said, "warning: .* earlier work may exist.*; bob")
         self.assertEqual(self.finals(), ["4", "6"])
         # Bob's directory is regraded with the others.
         self.assertNotIn("different options", self.do(

@@ -167,7 +167,7 @@ class Falls(Course):
         self.do("lab1 --lab rpc")
         os.remove("rpc-results/reported.json")
         self.write("lab1/bob.c", "2")
-        self.assertIn("-> 2 of 10; work: ", self.do("lab1 --lab rpc"))
+        self.assertIn("-> 2 of 10; other files", self.do("lab1 --lab rpc"))
 
     def test_a_new_student_without_work_needs_acceptance(self):
         self.do("lab1 --lab rpc")

@@ -208,7 +208,7 @@ class Canvas(Results):
                                    status=2)
             self.assertEqual(text, "")
             self.assertIn("--scale needs the assignment's maximum", said)
-        self.assertIn("needs --canvas or", self.report("--scale", status=2))
+        self.assertIn("needs --canvas, ", self.report("--scale", status=2))
 
     def test_names_are_the_last_thing_to_match(self):
         self.assertIn('"A, B",8.25', self.fill(by_id=False)[0])

@@ -75,7 +75,7 @@ class History(Class):
         shutil.rmtree("d/ann/1-rpc")
         self.write("d/ann/report.pdf", "%PDF")
         self.do("d --lab rpc", None)
-        self.assertEqual(self.finals(), ["6", "6"])
+        self.assertEqual(self.finals(), ["9", "9"])
 
     def test_stored_results_change_only_if_the_work_was_too_late(self):
         self.team()
@@ -255,7 +255,7 @@ class ManualPoints(Class):
         said = self.manual("id,Q (9) [team],Quiz (5) [personal]\n"
                            "ann,7,3\nbob,,4\ncem,,0\n", 1)
         self.assertEqual(self.finals(), ["3", "4", "0"])
-        self.assertIn("the 7 points for 'Q' do not count", said)
+        self.assertIn("ann: 7 for 'Q'; bob: 7 for 'Q'", said)
 
     def test_the_kits_table_is_declared(self):
         self.write("d/ann/1-rpc/answers.md", "An answer")

@@ -150,14 +150,14 @@ class CloneTerm:
             # A later graded commit shows that the branch was abandoned.
             seen = max(each[0] for each in one.commits
                        if each[0] <= (date if self.kind == "plain" else push))
-            self.expect("branches", "topic" in own,
+            self.expect("branches", f"{who}: the branch topic" in own,
                         one.branch is not None and seen < one.branch <= limit)
             self.expect(
-                "backdated commits", "was pushed at" in own,
+                "backdated commits", "the push decides" in own,
                 self.kind != "plain" and
                 len({self.days(one, hours)
                      for hours in one.commits[-1][:2]}) > 1)
-            self.expect("uncollected", "scores.csv does not" in own,
+            self.expect("uncollected", "collect the scores" in own.lower(),
                         "uncollected" in one.slips)
             self.counts["groups"] += len(one.members) > 1
 

@@ -1,0 +1,217 @@
+"""Joins the warnings that have one cause into one that lists its students."""
+
+from __future__ import annotations
+
+from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+
+from .notice import Notice, identity_of
+
+# For each kind of warning about one student: the cause and its remedy, and
+# what to list of each warning's facts. about() adds the student as the first.
+_SUMMARIES: Dict[str, Tuple[str, str]] = {
+    "refused": (
+        "these uploads could not be graded, and get 0. If the platform has an "
+        "earlier upload with code, put it in the download in place of the "
+        "last, and grade again", "{0}: {1}"),
+    "late-without-time": (
+        "Canvas flags these submissions as late but gives no time, so no "
+        "penalty was applied. Give the times in a --roster with the columns "
+        "id and submitted", "{0}"),
+    "flagged-on-time": (
+        "Canvas flags these submissions as late, but they count as on time. "
+        "Check the times, their time zone, and the deadline",
+        "{0} at {1:%Y-%m-%d %H:%M}"),
+    "no-time-of-day": (
+        "these submission times have no time of day, and the penalty depends "
+        "on it; 00:00 was assumed", "{0} on {1}"),
+    "implausible-time": (
+        "these submission times are far from the deadline. Check both dates",
+        "{0} on {1:%Y-%m-%d}"),
+    "clock-change": (
+        "the last late day of these submissions is less than an hour long. "
+        'If clocks were changed in between, set "zone", such as Europe/Berlin',
+        "{0} by {2} min"),
+    "early-extension": (
+        "these extensions are before the deadline and were not used. Check "
+        "the dates", "{0} to {1:%Y-%m-%d %H:%M}"),
+    "far-extension": (
+        "these extensions are far from the deadline. Check the dates",
+        "{0} to {1:%Y-%m-%d %H:%M}"),
+    "running-extension": (
+        "these students have an extension, and may submit again. Grade again "
+        "after it", "{0} until {1}"),
+    "misplaced-extension": (
+        "these students are late, but have an extension for another lab. If "
+        "it is for this one, move it", "{0} to {1} under {2}"),
+    "time-without-work": (
+        "these students get 0 for submitting nothing, but have a submission "
+        "time. Check that the download is complete", "{0} in {1}"),
+    "canvas-group": (
+        "Canvas names these submissions differently from their students. If "
+        "they are groups, list the members as partners, or the others get no "
+        "points", "{0} as '{1}'"),
+    "partners-lateness": (
+        "these partners have different deadlines or times", "{all}"),
+    "partner-too-late": (
+        "the last attempt of these students' teams is too late only for them, "
+        "but an earlier one counts for all members. To count the last, give "
+        "an extension", "{0}"),
+    "partner-submitted": (
+        "several members of these teams submitted. To choose another upload, "
+        'use an override with "with"', "{text}"),
+    "earlier-work": (
+        "the last upload of these students is too late, but earlier work may "
+        "exist that the download does not show. If the platform has other "
+        "work that should count, put it in the download in place of the last "
+        "upload, give its time, and grade again", "{0}"),
+    "untimed-attempt": (
+        "the grades of these students depend on an attempt whose time is "
+        "unknown. Give --roster PrairieLearn's all_submissions.csv, or a "
+        "table with the columns id, version and submitted",
+        "{0}, version {2}"),
+    "first-time": (
+        "these submissions have a new time, but the files are unchanged, so "
+        "they keep their first time. If the files should have changed, "
+        "download them again; if the first time was wrong, give the correct "
+        'time under "submitted" in late.json', "{0}: {2}, not {1}"),
+    "repeated-upload": (
+        "these students uploaded the same files before, which only an earlier "
+        'download shows. To count another time, give it under "submitted" in '
+        "late.json", "{0}: {1}"),
+    "not-in-download": (
+        "the last download has no submission of these students, so that of an "
+        "earlier download still counts. Check that the download is complete, "
+        'or set the "total" in an override', "{0}"),
+    "no-code": (
+        "the last upload of these students has no usable code, so an earlier "
+        "upload counts, with its own time. The written answers of the last "
+        'upload count too; an override with "attempt" selects another upload',
+        "{0}"),
+    "changed-submission": (
+        "these submissions have changed since they got a time or manual "
+        "points. Update those", "{0} still has {1}"),
+    "changed-maximum": (
+        "the maximum has changed since these overrides were written. Update "
+        "them", "{0}: {1}, now of {2:g}"),
+    "override-was": (
+        "these scores have changed since their overrides were written. Review "
+        'each override and update "was"', "{0}: {1} was {2:g}, and is {3:g}"),
+    "override-above-maximum": (
+        "these overrides give more than the maximum. To add points that also "
+        "raise the maximum, use --manual", "{0}: {2:g} of {3:g} for {1}"),
+    "points-too-late": (
+        "these manual points do not count, because the upload is too late. If "
+        "they do not depend on it, add [personal] to the heading",
+        "{0}: {1:g} for '{2}'"),
+    "several-rows": (
+        "these submissions fit several rows, so none of those was used. In a "
+        "file for --roster, put the quoted text in an id column of the right "
+        "row", "'{3}' may be {1} in {2}"),
+    "namesakes": (
+        "these students cannot be told from a namesake in another lab. Give "
+        "both labs a --roster with ids", "{0} may be {1} in {2}"),
+    "mixed-up": (
+        "these rows have one student's name and another's id, and the id was "
+        "used. Correct the name or the id", "{1} with the id of {2} in {0}"),
+    "posted-without-work": (
+        "these students have no submission, but keep a grade that was posted "
+        "earlier; --missing replaces it", "{0} has {1}"),
+    "hand-entered-total": (
+        "the term's table does not count these grades of the gradebook. To "
+        'change that, set the "total" in an override',
+        "{0} has {1} in {2}, and {3} here"),
+    "excused-in-moodle": (
+        "these students are excused. Exclude their grades in the gradebook",
+        "{0}"),
+    "excused-in-gradescope": (
+        "these students are excused, but Gradescope can only show a score. "
+        "Exclude their scores in your gradebook", "{0}"),
+    "partner-score": (
+        "the grades of these partners differ, so Gradescope will show the "
+        "points of their tests. Correct the scores in your gradebook",
+        "{0} has {1:g}, not {2:g}"),
+    "unused-entry": ("these entries were not used", "{0}"),
+    "unused-row": ("these rows were not used", "{0}"),
+    "text-for-points": ("these cells were not used, because they are not "
+                        "numbers", "'{2:.80}' in '{3}' ({0}, line {1})"),
+    "unclear-free-days": (
+        "the free days of these students in an earlier lab were not counted",
+        "{0}"),
+    "omitted-late-key": (
+        "these students submitted too late to earn points, because a late "
+        "policy or extension applies only to another deadline. If it is meant "
+        "for this one too, repeat it in its section",
+        "{0} under [lab {1}]"),
+    "several-submissions": (
+        "several submissions match one row, so that row was not used. Remove "
+        "the extra results directory, or give each student a row with an id",
+        "{0} match {1} in {2}"),
+    "flaky": ("these submissions were graded twice with different results",
+              "{0} in {1}"),
+    "punctual-work": (
+        "these clones have newer work, committed on time, that was not "
+        "graded. Decide whether it counts", "{0}: {1}"),
+    "uncollected": (
+        "these clones have a submission that scores.csv lacks. Collect the "
+        "scores and download again", "{0}: {1}"),
+    "no-push-time": (
+        "these tags have no time, so the commit's date was used, which the "
+        "student sets. Compare it with the time of the release on GitHub",
+        "{0}: {1}"),
+    "push-time": (
+        "the push of these tags gives another late penalty than the commit's "
+        "date, and the push decides. To use another time, give it with "
+        "--roster", "{0}: committed {1:%F %T}, pushed {2:%F %T}")}
+
+
+class Grouped(str):
+    """The text of a warning, with the parts that the class page sets apart."""
+
+    summary: str
+    items: Sequence[str]
+    ending: str
+
+
+class _Part(NamedTuple):
+    cause: str  # Warnings with an equal one are joined.
+    summary: str
+    item: str
+
+
+def _part(text: str) -> Optional[_Part]:
+    if not isinstance(text, Notice):
+        return None
+    kind, facts = text.kind, text.facts
+    if kind == "about":
+        subject, inner = facts
+        if not (isinstance(inner, Notice) and inner.kind in _SUMMARIES):
+            return _Part(identity_of(inner), str(inner), str(subject))
+        kind, facts = inner.kind, (subject, *inner.facts)
+    if kind not in _SUMMARIES:
+        return None
+    if kind == "refused":  # The rest is advice for the student.
+        facts = facts[0], str(facts[1]).partition("; ")[0]
+    summary, item = _SUMMARIES[kind]
+    return _Part(kind, summary, item.format(
+        *facts, text=text.partition("; to choose")[0],
+        all=text.partition(": ")[2].replace("; ", " and ")))
+
+
+def by_cause(warnings: Sequence[str]) -> List[List[str]]:
+    """In the order in which each cause first appears."""
+    groups: Dict[object, List[str]] = {}
+    for at, text in enumerate(warnings):
+        part = _part(text)
+        groups.setdefault(part.cause if part else at, []).append(text)
+    return list(groups.values())
+
+
+def joined(group: Sequence[str], ending: str = "") -> str:
+    """One of by_cause()'s groups as one warning."""
+    parts = list(filter(None, map(_part, group)))
+    if len(group) == 1 and not (parts and parts[0].cause == "refused"):
+        return group[0] + ending
+    items = [part.item for part in parts]
+    text = Grouped(f"{parts[0].summary}: {'; '.join(items)}{ending}")
+    text.summary, text.items, text.ending = parts[0].summary, items, ending
+    return text

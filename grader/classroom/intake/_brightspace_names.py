@@ -1,0 +1,68 @@
+"""Reads the names in Brightspace's download, which has one for each attempt.
+
+    USER-FOLDER - First Last - Oct 1, 2025 1130 PM/               a directory
+    USER-FOLDER - First Last - Oct 1, 2025 1130 PM - lab3.zip     or each file
+
+A group's name or a student number may come before the name. The time is in the
+language and time zone of the account that downloaded it.
+"""
+
+from __future__ import annotations
+
+import datetime
+import functools
+import os
+import pathlib
+import re
+from typing import NamedTuple, Optional, Tuple
+
+from conclave.common import times
+
+INDEX = "index.html"  # lists the submissions, and is none
+_NAME = re.compile(
+    r"(?P<user>\d+)-\d+ - (?P<who>.+?) ?- "
+    r"(?P<day>(?:(?! - ).)*(?<!\d)20\d\d(?:(?! - ).)*?)\s"
+    r"(?P<hour>\d\d?)[_.:h]?(?P<minute>\d\d)(?P<half>\s?[AaPp]\.?\s?[Mm]\.?)?"
+    r"(?: - (?P<file>.+))?")
+
+
+class Reading(NamedTuple):
+    user: str
+    name: str
+    others: Tuple[str, ...]  # the fields before the name
+    when: str                # ISO; "" if it cannot be read
+    file: str
+    problem: str             # why it cannot be read
+
+
+def is_named(name: str) -> bool:
+    return bool(_NAME.fullmatch(name))
+
+
+def read(path: pathlib.Path) -> Optional[Reading]:
+    match = _NAME.fullmatch(path.name)
+    if match is None:
+        return None
+    *others, name = match["who"].split(" - ")
+    when = problem = ""
+    try:
+        time = times.read(_time_text(match), _hints(path.parent))
+        assert isinstance(time, datetime.datetime)
+        when = time.isoformat()
+    except times.BadTime as error:
+        problem = str(error).partition(";")[0]
+    return Reading(match["user"], name.strip(), tuple(others), when,
+                   match["file"] or "", problem)
+
+
+def _time_text(match: re.Match[str]) -> str:
+    """A file name cannot have the colon of a time or the slashes of a date."""
+    return (f"{match['day'].replace('_', '/')} "
+            f"{match['hour']}:{match['minute']}{match['half'] or ''}")
+
+
+@functools.lru_cache(maxsize=None)
+def _hints(folder: pathlib.Path) -> times.Hints:
+    names = os.listdir(folder) if folder.is_dir() else ()
+    return times.hints_of(
+        map(_time_text, filter(None, map(_NAME.fullmatch, names))))
