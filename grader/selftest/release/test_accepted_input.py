@@ -1,0 +1,133 @@
+"""Whatever one of the last three releases accepted, today's kit accepts with
+the same grades, except for the corrections that are listed here.
+
+    SEEDS=200 make test ARGS=accepted_input
+    KIT=1.14 make test ARGS=accepted_input     examines a release instead
+"""
+
+import collections
+import contextlib
+import functools
+import os
+import sys
+import unittest
+
+import edited_tables
+import edited_trees
+from compared_kits import Kit, free_directory
+from conclave.course import kit
+from conclave.course.spec import kit_order
+from full_run import IS_FULL
+from paths import ROOT
+from previous_kit import WITH_COURSE_FILES, released_tree
+
+SLOW = 45
+FIRST_SEED = int(os.environ.get("FIRST_SEED", 0))
+SEEDS = int(os.environ.get("SEEDS", 200 if IS_FULL else 4))
+EXAMINED = os.environ.get("KIT") or kit.number(ROOT)
+RELEASES = [number for number in WITH_COURSE_FILES
+            if kit_order(number) < kit_order(EXAMINED)][-3:]
+
+# The kits from `first` to `last` gave wrong grades for input with a trait.
+# Today's kit must accept that input too.
+Correction = collections.namedtuple("Correction", "trait first last")
+CORRECTIONS = (
+    Correction("deductions", "1.0", "1.13"),  # They had no effect.
+    Correction("a student named Max", "1.0", "1.13"),  # a row of maxima
+    # These counted twice: a column "Score (16)" with a row of maxima, and a
+    # course's test that is named like a step's check.
+    Correction("a score with two maxima", "1.0", "1.14"),
+    Correction("a name that the kit has too", "1.0", "1.14"),
+    # These kits found none of the students in Gradescope's metadata.
+    Correction("wide indentation", "1.0", "1.14"),
+    Correction("indented lists", "1.14", "1.14"),
+)
+
+
+def is_corrected(release, given):
+    return any(trait in given.traits
+               and kit_order(first) <= kit_order(release) <= kit_order(last)
+               for trait, first, last in CORRECTIONS)
+
+
+def source_of(number):
+    commit = WITH_COURSE_FILES.get(number)
+    return released_tree(commit) if commit else ROOT
+
+
+def described(seed, release, old, new):
+    files = ""
+    for name, content in new.given.files.items():
+        if "results/" not in name:
+            files += f"{name}: {repr(content)[-400:]}\n"
+    return (f"FIRST_SEED={seed}: kit {release} gave {old.grades}, but kit "
+            f"{EXAMINED} gives {new.grades}\n{new.output[-1500:]}\n{files}")
+
+
+def in_turn(seed):
+    return RELEASES[seed % 3:] + RELEASES[:seed % 3]
+
+
+class AcceptedInput(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        stack = contextlib.ExitStack()
+        cls.addClassCleanup(stack.close)
+        top = stack.enter_context(free_directory())
+        cls.kits = {}
+        for number in *RELEASES, EXAMINED:
+            cls.kits[number] = Kit(number, source_of(number), top / number)
+            stack.callback(cls.kits[number].close)
+
+    def compare(self, generate, is_expensive=False):
+        """Expensive input is compared only with the first release that accepts
+        it. The releases take turns to be first."""
+        started = {}
+
+        def start(number, seed):
+            if (number, seed) not in started:
+                started[number, seed] = self.kits[number].start(generate, seed)
+            return started[number, seed]
+
+        seeds = range(FIRST_SEED, FIRST_SEED + SEEDS)
+        for seed in seeds:
+            for number in EXAMINED, *in_turn(seed)[:1 if is_expensive else 3]:
+                start(number, seed)
+        counts = collections.Counter()
+        for seed in seeds:
+            with self.subTest(seed=seed):
+                new = start(EXAMINED, seed).result()
+                self.assertNotIn("Traceback (most recent", new.output)
+                counts["accepted"] += new.is_accepted
+                for release in in_turn(seed):
+                    old = start(release, seed).result()
+                    if old.is_accepted:
+                        counts[self.check(seed, release, old, new)] += 1
+                    if old.is_accepted and is_expensive:
+                        break
+        print(f"{self.id()}: {dict(counts)}", file=sys.stderr)
+        self.assertGreater(2 * counts["same"], SEEDS)
+
+    def check(self, seed, release, old, new):
+        if new.is_accepted and old.grades == new.grades:
+            return "same"
+        if not (new.is_accepted and is_corrected(release, old.given)):
+            self.fail(described(seed, release, old, new))
+        return "corrected"
+
+    def test_scratch_files_and_backups_of_sources(self):
+        solution = source_of(RELEASES[0]) / "solution/1-rpc/warmup.c"
+        self.compare(functools.partial(edited_trees.sources,
+                                       solution=solution.read_text()), True)
+
+    def test_files_of_tests_and_their_backups(self):
+        self.compare(edited_trees.TestFiles([*RELEASES, EXAMINED]))
+
+    def test_tables_of_points(self):
+        self.compare(edited_tables.points)
+
+    def test_rosters(self):
+        self.compare(edited_tables.roster)
+
+    def test_metadata_of_platforms(self):
+        self.compare(edited_tables.metadata)
