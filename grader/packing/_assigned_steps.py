@@ -116,7 +116,7 @@ def _two_pages(text: str, end: int, questions: str, itinerary: Itinerary,
 
 def _with_part_heading(steps: str, above: str) -> str:
     """Repeats the heading of the part in which the first page ends. The steps
-    would otherwise belong to that page's last part, which may have no steps."""
+    would otherwise belong to that page's last part, which has none."""
     parts = _PART.findall(above)
     if _PART.match(steps):
         return steps

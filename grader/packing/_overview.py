@@ -26,8 +26,9 @@ def date(plan: CourseFile, section: Assignment) -> str:
     if moment is None:
         return ""
     written = times.read(section.due)
-    # `due` may name a zone of its own.
-    zone = isinstance(written, datetime.datetime) and written.tzinfo or plan.zone
+    zone = plan.zone
+    if isinstance(written, datetime.datetime) and written.tzinfo:
+        zone = str(written.tzinfo)
     text = f"{moment:%A, %B} {moment.day}, {moment.year}, at {moment:%H:%M}"
     return f"{text} ({zone})" if zone else text
 
@@ -80,7 +81,8 @@ def tables(itinerary: Itinerary, lab: str) -> str:
                          f"{course.lab.safety_percent}%.")
         blocks.append(_table([
             (f"Deadline {number} of {len(deadlines)}", subject(section)),
-            *_rows(itinerary, deadline, course), ("Grading", " ".join(rules))]))
+            *_rows(itinerary, deadline, course),
+            ("Grading", " ".join(rules))]))
     return "\n".join(blocks)
 
 
@@ -149,7 +151,9 @@ def _hours(itinerary: Itinerary, deadline: Deadline, course: Course) -> str:
         estimate = course.lab.hours if deadline.is_first else ""
         return estimate and f"About {literal(estimate.replace('-', ' to '))}"
     hours = deadline.steps and itinerary.hours(deadline)
-    return "About " + " to ".join(map(str, sorted(set(hours)))) if hours else ""
+    if not hours:
+        return ""
+    return "About " + " to ".join(map(str, sorted(set(hours))))
 
 
 def _late_policy(plan: CourseFile, section: Assignment) -> str:
@@ -170,10 +174,10 @@ def _late_policy(plan: CourseFile, section: Assignment) -> str:
         sentences.append(
             f"The grace period is {_count(late.grace_minutes, 'minute')}.")
     if late.free_days and late.most_free_days:
-        sentences.append(
-            f"You have {_count(late.free_days, 'free late day')} for the whole "
-            "course" + (f", and may use {late.most_free_days:g} here."
-                        if late.most_free_days < late.free_days else "."))
+        days = _count(late.free_days, "free late day")
+        limit = f", and may use {late.most_free_days:g} here" \
+            if late.most_free_days < late.free_days else ""
+        sentences.append(f"You have {days} for the whole course{limit}.")
     elif late.free_days or plan.late.get("free_days"):
         sentences.append("Free late days do not apply to this deadline.")
     return " ".join(sentences)

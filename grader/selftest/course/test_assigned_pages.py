@@ -78,7 +78,8 @@ class Pages(unittest.TestCase):
                 name = {"warmup": "Warm-up", "hidden": "Hidden"}.get(
                     part, rf"Parts? (\w and )?{part}")
                 if points:
-                    self.assertRegex(pages["README.md"], rf"\n## {name}\b", keys)
+                    self.assertRegex(pages["README.md"], rf"\n## {name}\b",
+                                     keys)
 
     def test_the_assigned_questions_keep_their_numbers(self):
         for lab, keys, itinerary, pages in self.packed:
@@ -97,7 +98,7 @@ class Pages(unittest.TestCase):
                  "persistence": "snapshot[ .s]|torn[ ,]|one fault at"}
         for lab, words in later.items():
             _, pages = pack(lab, f"through = {lab}/{FIRST_ROUND[lab]}")
-            self.assertEqual(re.findall(f"(?i){words}", pages["README.md"]), [])
+            self.assertNotRegex(pages["README.md"], f"(?i){words}")
 
     def test_the_first_page_ends_with_the_assigned_steps(self):
         for lab, keys, itinerary, pages in self.packed:
@@ -107,7 +108,8 @@ class Pages(unittest.TestCase):
                              labels(lab)[:end], keys)
             begun = {part for label in labels(lab)[:end]
                      for part in generated.parts(lab)[label]}
-            prose = re.sub(r"(?s)(?:### Step|## Part .: More tests).*?(?=\n##)", "", page)
+            prose = re.sub(r"(?s)(?:### Step|## Part .: More tests).*?(?=\n##)",
+                           "", page)
             self.assertLessEqual(
                 set(re.findall(r"[Pp]art\s([A-D])\b", prose)),
                 begun, keys)
@@ -115,8 +117,8 @@ class Pages(unittest.TestCase):
     def test_no_text_is_lost(self):
         for lab, keys, _, pages in self.packed:
             kept = " ".join(pages.values()).replace("](README.md#", "](#")
-            text = re.sub(r"(?s)<!-- generated.*?<!-- end -->| ?<!--.*?-->", "",
-                          source(lab))
+            text = re.sub(r"(?s)<!-- generated.*?<!-- end -->| ?<!--.*?-->",
+                          "", source(lab))
             for line in text.splitlines():
                 if not line.startswith(("#", "Check:")):
                     self.assertIn(re.sub(r"^\d+\. ", "", line).strip(), kept,
@@ -180,12 +182,16 @@ class Blocks(unittest.TestCase):
 class Overview(unittest.TestCase):
     def test_the_deadline_has_a_weekday_a_time_and_a_zone(self):
         for due, expected in (
-                ("2027-02-16", "Tuesday, February 16, 2027, at 23:59 (Asia/Tokyo)"),
-                ("5 Mar 2027 5pm", "Friday, March 5, 2027, at 17:00 (Asia/Tokyo)"),
-                ("2027-03-05 09:30 UTC", "Friday, March 5, 2027, at 09:30 (UTC)"),
+                ("2027-02-16",
+                 "Tuesday, February 16, 2027, at 23:59 (Asia/Tokyo)"),
+                ("5 Mar 2027 5pm",
+                 "Friday, March 5, 2027, at 17:00 (Asia/Tokyo)"),
+                ("2027-03-05 09:30 UTC",
+                 "Friday, March 5, 2027, at 09:30 (UTC)"),
                 ("2027-03-05 09:30 Europe/Berlin",
                  "Friday, March 5, 2027, at 09:30 (Europe/Berlin)")):
-            plan = replace(plan_of(f"[lab kv]\ndue = {due}\n"), zone="Asia/Tokyo")
+            plan = replace(plan_of(f"[lab kv]\ndue = {due}\n"),
+                           zone="Asia/Tokyo")
             self.assertEqual(packing_course.due(plan, LABS["kv"]), expected)
 
     def test_the_table_comes_first_and_the_purpose_is_still_found(self):
@@ -193,7 +199,8 @@ class Overview(unittest.TestCase):
                               "closed_after_days = 1")
         table = pages["README.md"].split("\n\n")[1]
         self.assertEqual(re.findall(r"(?m)^\| (.*?) \|", table)[1:],
-                         ["Due", "Points", "Weight", "Steps", "Hours", "Late work"])
+                         ["Due", "Points", "Weight", "Steps", "Hours",
+                          "Late work"])
         self.assertIn("more than 1 day late", table)
         with tempfile.TemporaryDirectory() as top:
             readme = pathlib.Path(top, "README.md")
@@ -203,19 +210,21 @@ class Overview(unittest.TestCase):
     def test_a_course_sets_the_points_for_questions(self):
         for value, row in (("7", "33 in all: 26 for tests, 7 for written"),
                            ("0", "26 for tests |")):
-            _, pages = pack("kv", f"through = kv/1b\nquestion_points = {value}")
+            _, pages = pack("kv",
+                            f"through = kv/1b\nquestion_points = {value}")
             self.assertIn(f"| Points | {row}", pages["README.md"])
 
-    def test_an_assigned_elective_does_not_say_that_it_is_scored_separately(self):
+    def test_an_assigned_elective_is_not_scored_separately(self):
         self.addCleanup(discover.load_all, ROOT / "labs", ["kv"])
         for course in discover.load_all(ROOT / "labs"):
             if course.lab.elective:
-                page = (ROOT / "labs" / course.lab.folder / "README.md").read_bytes()
-                itinerary = Itinerary(ROOT, plan_of(f"[lab {course.lab.name}]\n"),
-                                      [course])
-                self.assertNotRegex(
-                    packing_course.with_notice(Entry(page), itinerary, course)
-                    .content.decode(), r"scored\s+separately|when\s+you\s+name")
+                readme = ROOT / "labs" / course.lab.folder / "README.md"
+                plan = plan_of(f"[lab {course.lab.name}]\n")
+                page = packing_course.with_notice(
+                    Entry(readme.read_bytes()),
+                    Itinerary(ROOT, plan, [course]), course)
+                self.assertNotRegex(page.content.decode(),
+                                    r"scored\s+separately|when\s+you\s+name")
 
 
 class Weights(unittest.TestCase):

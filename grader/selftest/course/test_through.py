@@ -230,7 +230,7 @@ class SixWeeks(unittest.TestCase):
         text = _assigned_steps.mark_assignment(
             (directory / "README.md").read_text(), itinerary, "kv").first
         questions = text.partition("\n## Questions\n")[2]
-        self.assertEqual(re.findall(r"(?m)^(?:\*\*Question )?(\d+)\.", questions),
+        self.assertEqual(re.findall(r"(?m)^\*\*Question (\d+)\.", questions),
                          ["1", "3"])
         self.assertNotIn("MGET", questions)
         answers = _assigned_steps.mark_answers(

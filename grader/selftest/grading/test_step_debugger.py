@@ -489,10 +489,12 @@ class Page(InBrowser):
         self.assertEqual(access.axe_violations(self.browser), [])
 
     def test_a_short_window_shows_the_code_beside_the_chart(self):
-        self.addCleanup(self.browser.size, *self.browser.run("[innerWidth, innerHeight]"))
+        self.addCleanup(self.browser.size,
+                        *self.browser.run("[innerWidth, innerHeight]"))
         self.browser.size(1093, 520)
         self.assertLess(self.browser.run(
-            "document.getElementById('source').getBoundingClientRect().top"), 300)
+            "document.getElementById('source').getBoundingClientRect().top"),
+            300)
 
     def test_it_fits_the_window(self):
         self.assertEqual(self.browser.run(

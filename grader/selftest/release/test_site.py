@@ -243,8 +243,9 @@ class Site(unittest.TestCase):
         self.assertEqual(broken_links(top), [])
         home = html.unescape((top / "index.html").read_text())
         self.assertIn('Systèmes "répartis" & more</title>', home)
-        self.assertIn("<td>2031-02-07 (Europe/Paris)", home)
-        self.assertRegex(home, r"<td>161 \(10 hidden\)</td>")
+        self.assertIn("February 7, 2031, at 23:59 (Europe/Paris)", home)
+        self.assertRegex(home, r"<td>181 \(10 hidden\)</td>")
+        self.assertNotIn("Answers for", (top / "toc.html").read_text())
         self.assertNotIn("<summary>Hint",
                          (top / "labs/1-rpc/index.html").read_text())
 
