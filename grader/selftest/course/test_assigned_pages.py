@@ -108,7 +108,7 @@ class Pages(unittest.TestCase):
                              labels(lab)[:end], keys)
             begun = {part for label in labels(lab)[:end]
                      for part in generated.parts(lab)[label]}
-            prose = re.sub(r"(?s)(?:### Step|## Part .: More tests).*?(?=\n##)",
+            prose = re.sub(r"(?s)(?:### Step|## Part .: More).*?(?=\n##)",
                            "", page)
             self.assertLessEqual(
                 set(re.findall(r"[Pp]art\s([A-D])\b", prose)),
