@@ -113,6 +113,23 @@ class Remedies(unittest.TestCase):
             account = self.account(files, UNDEFINED.replace("main.c", "a.c"))
             self.assertEqual(len(account.needed), errors)
 
+    def test_a_scratch_file_yields_to_the_file_that_the_linker_misses(self):
+        shared = "int limit(void) { return 1; }\n"
+        for call, left_out in ("", "a.c"), ("int y = idea();", "util.c"):
+            files = {"main.c": f"int x = helper();{call}",
+                     "a.c": f"{shared}int idea(void) {{ return 1; }}\n",
+                     "util.c": f"{shared}int helper(void) {{ return 1; }}\n"}
+            top = tempfile.TemporaryDirectory(prefix="cv-test-")
+            self.addCleanup(top.cleanup)
+            lab = pathlib.Path(top.name, "labs", LAB)
+            lab.mkdir(parents=True)
+            (lab / "main.c").write_text(SKELETON)
+            tried = salvage.Salvage(lab.parents[1])
+            tried.files(LAB, {name: files[name].encode() for name in files})
+            for output in twice("limit", "util.c", "a.c"), UNDEFINED:
+                self.assertTrue(tried.learn(output, set(), {LAB: lab}))
+            self.assertEqual(tried.left_out, {(LAB, left_out)})
+
     def test_a_file_of_a_supplied_lab_is_not_in_the_account(self):
         output = twice("x", "util.c", "b.c").replace(LAB, "8-supplied", 1)
         account = self.account({"b.c": "int x;\n"}, output)

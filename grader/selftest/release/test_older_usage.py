@@ -10,7 +10,7 @@ import unittest
 
 from conclave.command import _ordering
 from conclave.common.failure import GraderError
-from conclave.course import discover, kit, official
+from conclave.course import _kit_account, discover, kit, official, own_tests
 from conclave.submissions.older import Kits
 from paths import ROOT
 from release_lists import released
@@ -61,6 +61,34 @@ class TestFiles(Scratch):
         (self.lab / "tests_draft.py").write_text(MINE)
         with self.assertRaisesRegex(GraderError, "tests_draft.py .* not load"):
             self.names()
+
+    def test_a_copy_that_nothing_loads_gets_a_note(self):
+        before, copy = self.names(), self.lab / "tests" / "voter_v2.py"
+        copy.write_text(MINE)
+        self.assertEqual(self.names(), before)
+        note, = _kit_account.copies(self.top).notes()
+        self.assertRegex(note, r"voter_v2.py was left out .*voter.py, and no")
+        copy.unlink()
+        self.names()
+        self.assertEqual(_kit_account.copies(self.top).notes(), [])
+
+    def test_a_students_copy_is_used_if_it_loads(self):
+        courses = discover.load_all(self.top / "labs")
+        mine = self.top / "my-tests" / "2-election"
+        mine.mkdir(parents=True)
+        text = MINE.replace("from .", "# ").replace("BRISK)", "{})")
+        (mine / "a.py").write_text(text)
+        (mine / "a-old.py").write_text(text.replace("our_own", "earlier"))
+        (mine / "a 2.py").write_text("def (")
+        loaders = {".py": own_tests.load_python}
+        *_, course = own_tests.add(self.top, courses, loaders)
+        self.assertEqual([test.name for test in course.tests[-2:]],
+                         ["our_own", "earlier"])
+        note, = _kit_account.copies(self.top).notes()
+        self.assertRegex(note, r"a 2.py was left out .* SyntaxError")
+        (mine / "b.py").write_text("def (")
+        with self.assertRaisesRegex(own_tests.BadOwnTest, "b.py"):
+            own_tests.add(self.top, courses, loaders)
 
     def test_the_file_may_be_named_in_todays_list_and_be_in_either_place(self):
         with open(self.lab / "tests" / "__init__.py", "a") as file:
