@@ -264,7 +264,7 @@ class Submissions(unittest.TestCase):
         self.assertRegex(note, r"^labs/3-replication/applier\.c:\d+ calls "
                                r"system\(\): a node may not start "
                                r"processes\. The node stops")
-        self.assertRegex(account.log, r"\A\S*applier\.c\.o calls system.*\n\Z")
+        self.assertEqual(account.log, "")  # It would name an object file.
 
     def test_a_name_that_others_have_is_left_out_whoever_has_it(self):
         """Parts of the kit in either world; libc's and libuv's that they call."""

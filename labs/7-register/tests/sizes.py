@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, Dict, List, Optional
 
 from conclave import Cluster, RespError, test
+from conclave.common._difference import difference
 from conclave.language import _harm
 from conclave.language.client import describe_reply
 
@@ -30,7 +31,8 @@ def _running(c: Cluster) -> str:
 async def _reads(c: Cluster, values: Dict[bytes, Optional[bytes]]) -> None:
     for key, value in values.items():
         reply = await _ask(c, "GET", key)
-        c.check(reply == value, observed=describe_reply(reply),
+        c.check(reply == value,
+                observed=describe_reply(reply) + difference(value, reply),
                 expected=f"GET {key[:9]!r} returns {describe_reply(value)}, "
                 f"because {_running(c)}",
                 violates=_harm.if_value(reply))
