@@ -210,12 +210,12 @@ class OtherSteps(WithScreen):
             self.check(Outcome({steps[0]: True}))
             self.assertIn("Press n for the next step.", self.text())
             self.screen._press("n")
-            while self.session.guessed():
+            while self.session.wants_next:
                 self.assertEqual(self.session.step.id, steps[0])
                 job = self.session.job()
                 self.session.finish(job, Outcome(
                     {step.id: step.id in passing for step in job.steps}))
-            self.screen._press("n")
+                self.screen._resume_next()
             self.assertEqual(self.session.step.id, failing)
 
     def test_a_stub_is_called_unwritten_only_after_its_check_has_failed(self):
