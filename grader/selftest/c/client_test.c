@@ -33,11 +33,18 @@ static void the_usual_commands(void)
                "$11\r\nappendfsync\r\n$6\r\nalways\r\n");
     CHECK_TEXT(fake_client_asks(1, "CONFIG GET colour\r\n"), "*0\r\n");
     CHECK(strstr(fake_client_asks(1, "COMMAND\r\n"),
-                 "*6\r\n$4\r\necho\r\n:2\r\n*0\r\n"
-                 ":0\r\n:0\r\n:0\r\n") != NULL);
+                 "*10\r\n$4\r\necho\r\n:2\r\n*0\r\n"
+                 ":0\r\n:0\r\n:0\r\n*0\r\n*0\r\n*0\r\n*0\r\n") != NULL);
     CHECK_TEXT(fake_client_asks(1, "COMMAND INFO silent nope\r\n"),
-               "*2\r\n*6\r\n$6\r\nsilent\r\n:1\r\n*1\r\n+write\r\n"
-               ":1\r\n:-1\r\n:2\r\n$-1\r\n");
+               "*2\r\n*10\r\n$6\r\nsilent\r\n:1\r\n*1\r\n+write\r\n"
+               ":1\r\n:-1\r\n:2\r\n*1\r\n+@write\r\n*0\r\n"
+               "*1\r\n*6\r\n$5\r\nflags\r\n*1\r\n+RW\r\n"
+               "$12\r\nbegin_search\r\n*4\r\n$4\r\ntype\r\n$5\r\nindex\r\n"
+               "$4\r\nspec\r\n*2\r\n$5\r\nindex\r\n:1\r\n"
+               "$9\r\nfind_keys\r\n*4\r\n$4\r\ntype\r\n$5\r\nrange\r\n"
+               "$4\r\nspec\r\n*6\r\n$7\r\nlastkey\r\n:-1\r\n"
+               "$7\r\nkeystep\r\n:2\r\n$5\r\nlimit\r\n:0\r\n"
+               "*0\r\n$-1\r\n");
     CHECK_TEXT(fake_client_asks(
                    1, "CLUSTER SLOTS\r\nCLUSTER SHARDS\r\nCLUSTER NODES\r\n"),
                "-CLUSTERDOWN no leader is known; try again\r\n"

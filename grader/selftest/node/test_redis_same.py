@@ -109,6 +109,32 @@ def stores():
 
 
 class Same(unittest.TestCase):
+    def test_entries_of_command_have_the_fields_of_redis_7(self):
+        if not shutil.which("redis-server"):
+            self.skipTest("redis-server is not installed")
+
+        def entries(port):
+            with contextlib.closing(Connection(port)) as connection:
+                connection.socket.sendall(b"COMMAND\r\n")
+                return {entry[0][1]: entry
+                        for _, entry in connection.reply()[1]}
+
+        def key_search(entry):
+            """The first key specification, from "begin_search" on."""
+            return entry[8][1][0][1][-4:]
+
+        with stores() as (our_port, their_port):
+            ours, theirs = entries(our_port), entries(their_port)
+        if len(theirs[b"get"]) < 10:
+            self.skipTest("needs Redis 7")
+        for name, entry in ours.items():
+            self.assertEqual([kind for kind, _ in entry],
+                             [kind for kind, _ in theirs[b"get"]], name)
+        for name in b"get", b"set", b"del", b"mget", b"mset":
+            self.assertEqual(key_search(ours[name]), key_search(theirs[name]))
+        self.assertIn(("$", b"client|setname"),
+                      [part[0] for _, part in ours[b"client"][9][1]])
+
     def test_random_commands(self):
         if not shutil.which("redis-server"):
             self.skipTest("redis-server is not installed")

@@ -129,7 +129,7 @@ def read_table(ask):
     table = []
     for _, (name, arity, flags, *positions) in ask(b"command")[1]:
         name = name[1]
-        positions = tuple(one[1] for one in positions)
+        positions = tuple(one[1] for one in positions[:3])
         kind, parts = ask(name, b"help") if arity[1] == -2 \
             and not positions[0] else ("-", None)
         if kind == "*" and parts:
