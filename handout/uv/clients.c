@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "address.h"
 #include "outcome.h"
 #include "trace.h"
 #include "uv_host.h"
@@ -226,16 +227,28 @@ void clients_close(struct host *host, uint64_t id)
     conn_close(conn);
 }
 
-/* Listens at one of the ports. As clients_start. */
-static int listen_at(struct host *host, uv_tcp_t *listener, const char *address,
-                     char *error, size_t error_bytes)
+/* Returns 0 if code is 0, and otherwise -1 with a message in error. */
+static int explain(const struct host *host, int code, const char *address,
+                   char *error, size_t error_bytes)
 {
-    int code = conn_listen(host, listener, address, on_connection);
     if (code)
         snprintf(error, error_bytes,
                  "node %d cannot listen for clients at %s: %s", host->self->id,
                  address, uv_strerror(code));
     return code ? -1 : 0;
+}
+
+int clients_resolve(struct host *host, char *error, size_t error_bytes)
+{
+    struct clients *clients = &host->clients;
+    const struct config_node *self = host->self;
+    int code = address_resolve(self->client, &clients->address);
+
+    clients->has_text = self->text[0] != '\0';
+    if (code || !clients->has_text)
+        return explain(host, code, self->client, error, error_bytes);
+    code = address_resolve(self->text, &clients->text_address);
+    return explain(host, code, self->text, error, error_bytes);
 }
 
 int clients_start(struct host *host, char *error, size_t error_bytes)
@@ -244,13 +257,13 @@ int clients_start(struct host *host, char *error, size_t error_bytes)
     start_turns(host);
     clients->ids = (struct ids){.slots = clients->slots,
                                 .slot_count = MAX_CLIENTS};
-    if (listen_at(host, &clients->listener, host->self->client, error,
-                  error_bytes) != 0)
-        return -1;
-    clients->has_text = host->self->text[0] != '\0';
-    return clients->has_text ? listen_at(host, &clients->text_listener,
-                                         host->self->text, error, error_bytes)
-                             : 0;
+    int code = conn_listen(host, &clients->listener, &clients->address,
+                           on_connection);
+    if (code || !clients->has_text)
+        return explain(host, code, host->self->client, error, error_bytes);
+    code = conn_listen(host, &clients->text_listener, &clients->text_address,
+                       on_connection);
+    return explain(host, code, host->self->text, error, error_bytes);
 }
 
 void clients_stop(struct host *host)

@@ -48,7 +48,13 @@ struct clients {
     size_t count;                      /* connections, silent ones included */
     struct turns turns;                /* to be read */
     uint64_t tell_at_ms;               /* when to tell of one turned away */
+    struct sockaddr_storage address;   /* of listener */
+    struct sockaddr_storage text_address; /* of text_listener */
 };
+
+/* Finds the addresses to listen at. It may block, so call it before the loop
+ * handles signals. Returns 0, or -1 with a message in error. */
+int clients_resolve(struct host *host, char *error, size_t error_bytes);
 
 /* Listens. Returns 0, or -1 with a sentence in error. */
 int clients_start(struct host *host, char *error, size_t error_bytes);

@@ -6,12 +6,13 @@
 #include "conn.h"
 
 #include <assert.h>
+#include <linux/sockios.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "address.h"
 #include "outcome.h"
 #include "uv_host.h"
 
@@ -228,6 +229,15 @@ size_t conn_write_some(struct conn *conn, const void *data, size_t len,
     return len;
 }
 
+bool conn_has_backlog(const struct conn *conn)
+{
+    uv_os_fd_t fd;
+    int unsent_bytes;
+
+    return uv_fileno((const uv_handle_t *)&conn->tcp, &fd) == 0 &&
+           ioctl(fd, SIOCOUTQNSD, &unsent_bytes) == 0 && unsent_bytes > 0;
+}
+
 static void on_alloc(uv_handle_t *handle, size_t suggested_bytes, uv_buf_t *buf)
 {
     struct conn *conn = handle->data;
@@ -390,16 +400,13 @@ struct conn *conn_accept_next(struct host *host, uv_stream_t *listener,
     return NULL;
 }
 
-int conn_listen(struct host *host, uv_tcp_t *listener, const char *address,
+int conn_listen(struct host *host, uv_tcp_t *listener,
+                const struct sockaddr_storage *at,
                 uv_connection_cb on_connection)
 {
-    struct sockaddr_storage at;
-    int error = address_resolve(address, &at);
-    if (error)
-        return error;
     uv_tcp_init(host->loop, listener);
     listener->data = host;
-    error = uv_tcp_bind(listener, (const struct sockaddr *)&at, 0);
+    int error = uv_tcp_bind(listener, (const struct sockaddr *)at, 0);
     return error ? error
                  : uv_listen((uv_stream_t *)listener, CONN_BACKLOG,
                              on_connection);

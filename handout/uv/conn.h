@@ -102,7 +102,8 @@ void conns_flush(struct host *host);
 void conns_close(struct host *host);
 
 /* Listens on an address. Returns 0 or a negative error of libuv. */
-int conn_listen(struct host *host, uv_tcp_t *listener, const char *address,
+int conn_listen(struct host *host, uv_tcp_t *listener,
+                const struct sockaddr_storage *at,
                 uv_connection_cb on_connection);
 
 /* Begins to dial; NULL if that fails at once. */
@@ -129,6 +130,9 @@ int conn_write(struct conn *conn, const void *data, size_t len,
  * that is not all, the owner hears writable. */
 size_t conn_write_some(struct conn *conn, const void *data, size_t len,
                        size_t max_bytes);
+
+/* Whether the kernel holds bytes that it could not send yet. */
+bool conn_has_backlog(const struct conn *conn);
 
 /* Reads no more from a connection, or reads on. */
 void conn_read(struct conn *conn, bool is_wanted);

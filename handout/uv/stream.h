@@ -9,6 +9,7 @@
 #define CONCLAVE_UV_STREAM_H
 
 #include "conn.h"
+#include "keepalive.h"
 #include "peers.h"
 #include "preface.h"
 
@@ -27,6 +28,7 @@ struct stream {
     struct list link;               /* in peer->unready or peers->greetings */
     uint8_t preface[PREFACE_BYTES]; /* as much as has come */
     size_t preface_len;             /* bytes of it */
+    struct keepalive keepalive;     /* when it is UP */
 };
 
 /* Makes a stream that has no number and no peer yet. */
@@ -55,6 +57,9 @@ void dial_begin(struct stream *stream);
 
 /* dial.c: a stream is over; does that count as a failed dial? */
 void dial_judge(const struct stream *stream);
+
+/* dial.c: the result of a peer's lookup. */
+lookup_done_fn dial_on_found;
 
 /* dial.c: the timer of a peer. */
 void dial_on_timer(uv_timer_t *timer);

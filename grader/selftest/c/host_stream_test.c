@@ -6,6 +6,7 @@
 
 #include <time.h>
 
+#include "../../../handout/uv/stream.h"
 #include "host_stream_play.h"
 
 /* The node is there and has dialled us. */
@@ -275,6 +276,41 @@ static void second_starts(void)
     check_number("exit status", 1000 + SIGKILL, end_node());
 }
 
+/* Lab code gets every byte except the host's PONGs, wherever the bytes are cut. */
+static void pongs_are_removed(void)
+{
+    static const char pong[] = "\x0c\0\0\0\xc5\x05\0\0hostping";
+    static const char reply[] = "\x1c\0\0\0\xc5\x02\1\0somecall";
+    static struct host fake;
+    struct buf wire = {0}, expected = {0};
+
+    for (int i = 0; i < 3; i++) {
+        size_t start;
+
+        put_bytes(&wire, bytes_of(pong, sizeof pong - 1));
+        start = wire.len;
+        put_bytes(&wire, bytes_of(reply, sizeof reply - 1));
+        put_bytes(&wire, bytes_of(pong, sizeof pong - 1)); /* as a payload */
+        put_bytes(&expected, bytes_of(wire.data + start, wire.len - start));
+    }
+    for (size_t cut = 1; cut <= wire.len; cut++) {
+        struct stream stream = {.host = &fake, .keepalive.is_pinged = true};
+        struct buf kept = {0};
+
+        for (size_t at = 0; at < wire.len; at += cut) {
+            size_t len = wire.len - at < cut ? wire.len - at : cut;
+
+            put_bytes(&kept,
+                      keepalive_filter(&stream, bytes_of(wire.data + at, len)));
+        }
+        check_number("bytes are as expected", true,
+                     bytes_equal(buf_span(&expected), buf_span(&kept)));
+        buf_free(&kept);
+    }
+    buf_free(&wire);
+    buf_free(&expected);
+}
+
 static const struct {
     const char *name;  /* what it proves */
     void (*run)(void); /* the test */
@@ -285,6 +321,7 @@ static const struct {
     {"silent connections are limited", silent_connections},
     {"large writes arrive and oversized writes are refused", large_writes},
     {"the delay grows after each failed dial", backoff},
+    {"lab code sees none of the host's PONGs", pongs_are_removed},
     {"the alarm never fires early", alarms},
     {"clients connect and disconnect", clients},
     {"clients that read slowly", slow_clients},

@@ -16,6 +16,7 @@ from command_table import (MAX_ARGUMENT, MAX_ARGUMENTS, MAX_KEY, SCRIPTS,
 from conclave.common import ports
 from large_requests import (LONG_KEYS, MAX_ENTRY, MAX_VALUE, large_reads,
                             replies)
+from relayed_nodes import assert_recovers_from_silence
 from sim_world import BUILD, ROOT, make, reference
 from store_nodes import Nodes, pipeline
 
@@ -99,6 +100,9 @@ class FirstStore(unittest.TestCase):
         self.assertEqual(
             self.send(*requests),
             ("-", b"TOOLARGE a command has at most %d bytes" % MAX_ENTRY))
+
+    def test_it_recovers_from_silent_streams_without_lab_1s_keepalive(self):
+        assert_recovers_from_silence([first_store()] * 3)
 
     def test_every_command_at_and_beyond_each_limit(self):
         self.start(first_store())

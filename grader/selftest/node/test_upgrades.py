@@ -6,6 +6,7 @@ import tempfile
 import unittest
 
 from previous_kit import previous_node
+from relayed_nodes import assert_recovers_from_silence
 from sim_world import real_node
 from store_client import wait_until
 from store_nodes import Nodes, pipeline
@@ -24,6 +25,9 @@ class Upgrades(unittest.TestCase):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.where = pathlib.Path(directory.name)
+
+    def test_a_new_leader_replaces_its_silent_streams_to_old_nodes(self):
+        assert_recovers_from_silence([self.new, self.old, self.old])
 
     def test_an_old_log_keeps_its_refusals(self):
         keys = [b"{a}%03d" % n for n in range(100)]
