@@ -17,26 +17,31 @@ from typing import Callable, Deque, List, Optional, Sequence
 from ..command import watch
 from .route import Step
 
-_CPU_SHARE = 0.003  # of a core, for each kind of look
-_WALL_SHARE = 0.1   # of the time; a slow folder's server also needs a CPU
+_WALL_SHARE = 0.1  # for each kind of look; a slow folder's server works too
 
 
 class _Poll:
-    """One kind of look. `look` returns whether a file has changed."""
+    """One kind of look, which may use `cpu_share` of a core. `look` returns
+    whether a file has changed."""
 
-    def __init__(self, look: Callable[[], bool], min_pause_s: float):
+    def __init__(self, look: Callable[[], bool], min_pause_s: float,
+                 cpu_share: float):
         self._look, self._min_pause_s = look, min_pause_s
-        self._pauses_s: Deque[float] = collections.deque(maxlen=3)
+        self._cpu_share = cpu_share
+        # Their median ignores a single slow look, which must not delay a save.
+        self._pauses_s: Deque[float] = collections.deque([0.0] * 5, maxlen=5)
         self.due_s = 0.0
 
-    def run(self) -> bool:
-        began_s, began_cpu_s = time.monotonic(), time.process_time()
+    def run(self, began_cpu_s: float) -> bool:
+        """Waking up may cost more than the look, so the CPU time counts from
+        before the pause."""
+        began_s = time.monotonic()
         has_changed = self._look()
         now_s = time.monotonic()
-        cpu_s, wall_s = time.process_time() - began_cpu_s, now_s - began_s
-        self._pauses_s.append(max(cpu_s / _CPU_SHARE, wall_s / _WALL_SHARE))
-        # A single slow look, as on a busy machine, must not delay a save.
-        self.due_s = now_s + max(self._min_pause_s, min(self._pauses_s))
+        self._pauses_s.append(max(
+            (time.process_time() - began_cpu_s) / self._cpu_share,
+            (now_s - began_s) / _WALL_SHARE))
+        self.due_s = now_s + max(self._min_pause_s, sorted(self._pauses_s)[2])
         return has_changed
 
 
@@ -50,9 +55,10 @@ class Saves:
         self._step: Optional[Step] = None
         self._likely: watch.Snapshot = {}
         self._needed: watch.Snapshot = {}
-        self._polls = [_Poll(lambda: _differs(self._likely), watch._GLANCE_S),
-                       _Poll(lambda: _differs(self._needed), watch.POLL_S / 2),
-                       _Poll(self.has_changed, watch.POLL_S)]
+        self._polls = [
+            _Poll(lambda: _differs(self._likely), watch._GLANCE_S, 0.008),
+            _Poll(lambda: _differs(self._needed), watch.POLL_S / 2, 0.003),
+            _Poll(self.has_changed, watch.POLL_S, 0.003)]
 
     def has_changed(self) -> bool:
         """Looks at the whole directory."""
@@ -73,11 +79,12 @@ class Saves:
         if step is not self._step:
             self._focus_on(step)
         while not is_woken():
+            began_cpu_s = time.process_time()
             poll = min(self._polls, key=lambda poll: poll.due_s)
             pause_s = max(0.0, poll.due_s - time.monotonic())
             timeout_s = min(pause_s, watch.POLL_S)
             ready = select.select(sources, [], [], timeout_s)[0]
-            if ready or timeout_s == pause_s and poll.run():
+            if ready or timeout_s == pause_s and poll.run(began_cpu_s):
                 return ready
         return []
 

@@ -66,6 +66,7 @@ class Polling(Folder):
                 self.save(f"{lab}/{number}.c")
         self.now_s = self.cpu_s = 0.0
         self.cost = FAST  # of one look at a file: CPU time, and waiting
+        self.wakeup_s = 0.0
         self.events = []  # (time, action), in order
         state_of = watch._state_of
 
@@ -78,7 +79,7 @@ class Polling(Folder):
             monotonic=lambda: self.now_s, process_time=lambda: self.cpu_s,
             sleep=self.sleep)
         selects = types.SimpleNamespace(
-            select=lambda *args: (self.sleep(args[3]) or [], [], []))
+            select=self.select)
         for module, name, value in (
                 (watch, "_state_of", costly_state_of), (watch, "time", clock),
                 (_saves, "time", clock), (_saves, "select", selects)):
@@ -91,6 +92,11 @@ class Polling(Folder):
         self.now_s += seconds
         while self.events and self.events[0][0] <= self.now_s:
             self.events.pop(0)[1]()
+
+    def select(self, *args):
+        self.cpu_s += self.wakeup_s
+        self.sleep(args[3])
+        return [], [], []
 
     def wait(self, seconds):
         end_s = self.now_s + seconds
@@ -116,19 +122,20 @@ class Polling(Folder):
         self.assertLess(self.delay_s((self.labs / "1-rpc/3.c").unlink), 0.125)
 
     def test_waiting_is_cheap_on_any_folder(self):
-        for self.cost in FAST, SLOW_CPU, SLOW_SERVER:
-            self.wait(10)
+        for self.cost, self.wakeup_s in (
+                (FAST, 0), (FAST, 4e-4), (SLOW_CPU, 0), (SLOW_SERVER, 1e-4)):
+            self.wait(30)
             began_s, began_cpu_s = self.now_s, self.cpu_s
             self.wait(30)
             self.assertLess(self.cpu_s - began_cpu_s,
-                            0.01 * (self.now_s - began_s), self.cost)
+                            0.016 * (self.now_s - began_s), self.cost)
             self.assertLess(self.delay_s(lambda: self.save("2-election/0.c")),
                             0.5, self.cost)
 
     def test_one_slow_look_delays_no_save(self):
         self.wait(1)
         self.cost = 1.0, 0
-        self.wait(0.5)
+        self.wait(1e-9)
         self.cost = FAST
         self.assertLess(self.delay_s(lambda: self.save("2-election/0.c")),
                         0.025)
