@@ -9,7 +9,7 @@ import signal
 import unittest
 from unittest import mock
 
-from conclave.learn import check, scheduler
+from conclave.learn import _loops, check, scheduler
 from conclave.learn.session import EXPLAIN, Job
 from conclave.processes import reaper
 from learner import IDLE, Screen, Workspace
@@ -44,6 +44,20 @@ def simulators(pid):
 def is_gone(pid):
     info = reaper.look_up(pid)
     return info is None or info.state == "Z"
+
+
+class Notices(unittest.TestCase):
+    def test_a_notice_lasts_until_it_is_withdrawn(self):
+        loops, pid = _loops.Loops(), os.getpid()
+        self.addCleanup(os.close, loops.read_fd)
+        self.addCleanup(os.close, loops.write_fd)
+        for text, loop in (
+                (f"x\n\n{pid} 2\n{pid} 2 g node.so\n", None),
+                (f"{pid} 2  a node.so\n", _loops.Loop(2, "")),
+                (f"{pid + 1}\n", _loops.Loop(2, "")), (f"{pid}\n", None)):
+            os.write(loops.write_fd, text.encode())
+            loops.read()
+            self.assertEqual(loops.current(), loop, text)
 
 
 class Spares(unittest.TestCase):

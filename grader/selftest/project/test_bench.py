@@ -8,6 +8,7 @@ import unittest
 import kv
 import kv_loads as loads
 import kv_systems as systems
+from bench import grade_clock, grade_time
 
 SET, GET = loads.Workload("SET", 64, 1), loads.Workload("GET", 256, 16)
 
@@ -37,6 +38,24 @@ class Runs(unittest.TestCase):
         self.assertEqual(len(set(names)), 13)
         self.assertIn("SET   1 client", names)
         self.assertIn("GET 256 clients by 16", names)
+
+
+class Grades(unittest.TestCase):
+    def test_the_90th_percentile_is_a_measured_value(self):
+        for count, expected in (1, 1), (10, 9), (11, 10), (67, 61):
+            self.assertEqual(
+                grade_time._percentile_90(range(count, 0, -1)), expected)
+
+    @unittest.skipUnless(grade_clock._has_perf(), "perf does not work here")
+    def test_perf_counts_a_process_that_nobody_waits_for(self):
+        script = ("import os, time\n"
+                  "done, working = os.pipe()\n"
+                  "if os.fork():\n"
+                  "    os.close(working), os.read(done, 1), os._exit(0)\n"
+                  "while time.process_time() < 0.2: pass\n")
+        times = grade_clock._timed_in_sandbox(
+            [sys.executable, "-S", "-c", script], pathlib.Path())
+        self.assertGreater(times.cpu_s, 0.15)
 
 
 class Shares(unittest.TestCase):
