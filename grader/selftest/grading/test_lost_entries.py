@@ -112,7 +112,8 @@ class LostEntries(unittest.TestCase):
         self.assertNotIn("entr", self.report("legal_leaders")["disk"])
 
     def test_a_check_of_the_layout_follows_no_entry(self):
-        self.plant(FORGETS, ("wal_files.c", "end->offset += batch->len;",
-                             "end->offset += batch->len + 8;"))
+        self.plant(NO_RECOVERY, ("wal_files.c", "end->offset += batch->len;",
+                                 "end->offset += batch->len + 8;"))
         fields = self.report("batches_have_headers")
+        self.assertIn("each with its header", fields["expected"])
         self.assertNotIn("entr", fields["disk"] + fields["history"])
