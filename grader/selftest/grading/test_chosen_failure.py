@@ -116,8 +116,10 @@ async def fails(c):
 class Advice(unittest.TestCase):
     def shown(self, how, **changes):
         failures = []
+        cluster = mock.Mock(how=how, _on_aside=failures.append)
+        cluster.spec.kit = ""
         try:
-            asyncio.run(fails(mock.Mock(how=how, _on_aside=failures.append)))
+            asyncio.run(fails(cluster))
         except Failure as failure:
             failures.append(failure)
         judged = result("a")
