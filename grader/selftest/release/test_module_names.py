@@ -1,6 +1,6 @@
 """Scripts can import every public name that the grader's modules had in the
 last two releases, and their classes keep their fields and methods. A name that
-has no equivalent any more is listed in docs/upgrading.md. The last release's
+has no equivalent any more is listed in solution/released/README.md. The last release's
 functions and methods still accept the same arguments."""
 
 import ast
@@ -91,7 +91,7 @@ def changed_modules(tree):
 
 class ModuleNames(unittest.TestCase):
     def test_no_name_is_lost_unless_the_manual_says_so(self):
-        page = (ROOT / "docs/upgrading.md").read_text()
+        page = (ROOT / "solution/released/README.md").read_text()
         lost = set()
         for commit in list(WITH_COURSE_FILES.values())[-2:]:
             for name, text in changed_modules(released_tree(commit)):
