@@ -8,15 +8,13 @@ from __future__ import annotations
 
 import contextlib
 import datetime
-import functools
-import hashlib
 import os
 import pathlib
 import re
 import subprocess
-from typing import Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
-from ..results import store
+from ..results import _memo
 from .archives import Broken
 from .attempt import COMMIT, TAG, Attempt
 
@@ -49,30 +47,18 @@ def _git(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
                      ) from error
 
 
-class _Replies:
-    """What git has said about commits, by a digest of the question."""
-
-    def __init__(self, stored: Dict[str, str]):
-        self.stored = stored
-        self.used: Dict[str, str] = {}
-        self.state = functools.cache(_state)
-
-
-_replies: Optional[_Replies] = None
+_remember: _memo.Remember = _memo.always_compute
 
 
 @contextlib.contextmanager
 def _remembering(path: pathlib.Path) -> Iterator[None]:
     """Keeps git's replies in a file, so an unchanged clone runs no git."""
-    global _replies
-    _replies = replies = _Replies(store.read_json(path) or {})
+    global _remember
     try:
-        yield
+        with _memo.kept_in(path) as _remember:
+            yield
     finally:
-        _replies = None
-    if replies.used:
-        path.parent.mkdir(parents=True, exist_ok=True)
-        store.write_json(path, replies.used)
+        _remember = _memo.always_compute
 
 
 def _state(clone: pathlib.Path) -> str:
@@ -89,16 +75,14 @@ def _state(clone: pathlib.Path) -> str:
 
 def _ask(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
     """_git() for a question about commits. Raises Broken."""
-    state = _replies and _replies.state(clone)
-    if _replies is None or not state:
-        return _git(clone, *args, lines=lines)
-    key = hashlib.sha256(ascii((state, args, lines)).encode()).hexdigest()
-    reply = _replies.stored.get(key)
-    if reply is None:
-        reply = _git(clone, *args, lines=lines).decode("latin-1")
-    if " missing\n" not in reply:  # A fetch may add the commit.
-        _replies.used[key] = reply
-    return reply.encode("latin-1")
+    def reply() -> str:
+        return _git(clone, *args, lines=lines).decode("latin-1")
+
+    state = _state(clone)
+    text: str = _remember((state, args, lines), reply) if state else reply()
+    if " missing\n" in text:  # A fetch may have added the commit.
+        text = reply()
+    return text.encode("latin-1")
 
 
 def commits(clone: pathlib.Path) -> Tuple[Attempt, ...]:
