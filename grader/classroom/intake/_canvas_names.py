@@ -41,7 +41,7 @@ def readings(file_name: str) -> List[Reading]:
     for start in starts:
         match = _IDS.fullmatch(file_name, start)
         if match is None:
-            if found:
+            if found and not re.match(r"\d+_LATE_", file_name[start:]):
                 break
             continue
         found.append(Reading(

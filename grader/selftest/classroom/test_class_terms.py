@@ -54,9 +54,9 @@ class Terms(InstantClass):
 @unittest.skipUnless(shutil.which("git"), "needs git")
 class Schedules(IntakeClass):
     def test_a_grade_does_not_depend_on_the_downloads_or_is_named(self):
-        run_terms(self, ScheduleTerm, "200" if IS_FULL else "22:33", 1, {
+        run_terms(self, ScheduleTerm, "200" if IS_FULL else "26:39", 1, {
             "tidy terms", "grades that differ", "earlier work may exist",
-            "fetched attempts", "replaced uploads"})
+            "fetched attempts", "replaced uploads", "renames"})
 
 
 @unittest.skipUnless(shutil.which("git"), "needs git")

@@ -44,7 +44,8 @@ def canvas(term, top, uploads):
     last = last_uploads(uploads)
     for name, upload in last.items():
         flag = "LATE_" if upload.hours > 0 else ""
-        put(top / f"{name}_{flag}{term.number(name)}_{upload.id}_a.c", upload)
+        label = term.label(name).lower().replace(" ", "_")
+        put(top / f"{label}_{flag}{term.number(name)}_{upload.id}_a.c", upload)
     late = [upload for upload in last.values() if upload.hours > 0]
     return times_table(late) if late else None
 
@@ -80,11 +81,22 @@ def blackboard(term, top, uploads):
         (top / f"{start}.txt").write_text("A receipt")
 
 
+def brightspace(term, top, uploads):
+    last = last_uploads(uploads).values()
+    for upload in uploads if term.has_history else last:
+        name, = upload.authors
+        when = time(upload)
+        put(top / f"{term.number(name)}-900 - {term.label(name)} - {when:%b} "
+            f"{when.day}, {when:%Y} {when.hour % 12 or 12}{when:%M %p}/a.c",
+            upload)
+    (top / "index.html").write_text("<html></html>")
+
+
 def moodle(term, top, uploads):
     last = last_uploads(uploads)
     for name, upload in last.items():
-        put(top / f"{name}_{term.number(name)}_assignsubmission_file/a.c",
-            upload)
+        put(top / f"{term.label(name)}_{term.number(name)}"
+            "_assignsubmission_file/a.c", upload)
     text = ("Identifier,Full name,Status,"
             + ("Group," if term.has_named_groups else "")
             + "Grade,Maximum grade,Last modified (submission),"
@@ -92,8 +104,12 @@ def moodle(term, top, uploads):
     for name in term.students:
         group = term.group_of(name)
         upload = last.get(group or name)
-        text += (f"Participant {term.number(name)},{name},Submitted,"
-                 + (f"{group}," if group else "")
+        status = "Submitted"
+        if upload and upload.hours > 0:
+            status += " - {} days {} hours late".format(
+                *divmod(upload.hours, 24))
+        text += (f"Participant {term.number(name)},{term.label(name)},"
+                 f"{status}," + (f"{term.label(group)}," if group else "")
                  + f",15,{time(upload) if upload else '-'},-\n")
     return text
 
@@ -106,7 +122,10 @@ def gradescope(term, top, uploads):
         if names:
             lines.append(":submitters:")
         for name in names:
-            lines += [f"- :name: {name}", f"  :sid: '{term.number(name)}'"]
+            lines += [f"- :name: {term.label(name)}",
+                      f"  :email: {name}@x.edu"]
+            if term.is_complete(name):
+                lines.append(f"  :sid: '{term.number(name)}'")
         return "".join(f"{indent}{line}\n" for line in lines)
 
     last, text = last_uploads(uploads), "---\n"
@@ -144,7 +163,8 @@ def classroom50(term, top, uploads):
             env={"PATH": os.environ["PATH"]}).split()
         for name in members:
             for commit, upload in zip(commits, reversed(own)):
-                rows += (f"{name},,,,,1,1,{time(upload):%Y-%m-%dT%H:%M:%SZ},"
+                rows += (f"{name},{term.label(name)},,,,1,1,"
+                         f"{time(upload):%Y-%m-%dT%H:%M:%SZ},"
                          f"submit/{time(upload):%Y-%m-%dT%H-%M-%SZ}-"
                          f"{commit[:7]},,https://github.com/o/{path.name}/"
                          "compare/a...b,,\n")

@@ -1,6 +1,7 @@
 """Generates a lab whose staff download the submissions at different moments.
 
-Teams form, split and swap, and students upload again, also too late. The
+Teams form, split and swap, and students upload again, also too late. Students
+and groups change their names, and a student id may be filled in later. The
 expected grades follow from the manual and from every upload that was made:
 10 % a day, closed after 3 days, and 5 personal points from a quiz.
 """
@@ -23,9 +24,11 @@ PLATFORMS = (
     (exports.gradescope, False), (exports.blackboard, False),
     (exports.autolab, False), (exports.moodle, True),
     (exports.directory, False), (exports.classroom50, True),
-    (exports.gradescope, False))
+    (exports.gradescope, False), (exports.brightspace, False),
+    (exports.canvas, False))
 NAMES = ("ann", "bob", "cem", "dee", "eva")
 GROUPS = ("group-1", "group-2")
+ENDINGS = ("", " Walnut", " Oak", " 2")
 QUIZ, CLOSED_AFTER_DAYS = 5, 3
 # The warnings that say that a grade depends on what the downloads show
 DOUBTS = re.compile("earlier work may exist|files are missing|earlier download"
@@ -78,6 +81,12 @@ class ScheduleTerm:
         for team in self.teams if self.is_tidy else ():
             if not self.candidates(team[0]):
                 self.upload(self.uploads[-1].hours, team)
+        # Each name's history: from which upload on it has which ending
+        self.renames = {
+            name: sorted((rng.randrange(1, len(self.uploads) + 1), ending)
+                         for ending in rng.sample(ENDINGS, rng.randrange(3)))
+            for name in (*self.students, *GROUPS)}
+        self.moment = 0  # the number of uploads at the current download
         self.facts = {name: value for name, value in vars(self).items()
                       if name not in ("test", "counts", "log", "rng")}
 
@@ -111,6 +120,16 @@ class ScheduleTerm:
 
     def number(self, name):
         return 41 + (NAMES + GROUPS).index(name)
+
+    def label(self, name):
+        """What the platform calls a student or a group at this moment."""
+        endings = [ending for start, ending in self.renames[name]
+                   if start <= self.moment]
+        return name + "".join(endings[-1:])
+
+    def is_complete(self, name):
+        """Whether Gradescope has the student's id yet."""
+        return all(start <= self.moment for start, _ in self.renames[name][:1])
 
     def team_of(self, name):
         return next(team for team in self.teams if name in team)
@@ -174,6 +193,7 @@ class ScheduleTerm:
         self.downloads += 1
         top = pathlib.Path(f"download-{self.downloads}")
         top.mkdir()
+        self.moment = max(map(self.uploads.index, uploads)) + 1
         return top, self.export(self, top, uploads)
 
     def grade(self, results, download, options=""):
@@ -193,6 +213,10 @@ class ScheduleTerm:
         said = self.test.do(line, None)
         self.log.append(f"$ {line}\n{said}")
         rows = self.test.table(f"{results}/marks.csv", "name")
+        self.test.assertNotIn("were joined", said)
+        self.test.assertEqual(
+            len(self.test.table(f"{results}/marks.csv", "student")),
+            len(self.students), said)
         grades = {name: float(row["final"]) if row["final"] else None
                   for name, row in rows.items() if name in NAMES}
         self.test.assertEqual(sorted(grades), list(self.students))
@@ -204,6 +228,9 @@ class ScheduleTerm:
         for count in counts:
             self.teams = self.teams_after[count - 1]
             self.grade(results, self.download(self.uploads[:count]))
+            self.counts["renames"] += any(
+                start > count for name in self.uploads[0].authors
+                for start, _ in self.renames[name])
         self.teams = teams
 
     # The properties

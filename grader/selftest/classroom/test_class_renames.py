@@ -1,0 +1,166 @@
+"""Checks that the platform's id identifies a student, whatever the names."""
+
+import os
+import pathlib
+import random
+import re
+import zipfile
+from unittest import mock
+
+from classroom.intake import _canvas_names
+from classroom.roster._renames import KnownStudents
+from intake_class import COURSE, IntakeClass
+
+GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (55)\n"
+             "Points Possible,,,,10\n")
+BRIGHTSPACE = (
+    "OrgDefinedId,Username,Last Name,First Name,Lab 1 Points Grade <Numeric "
+    "MaxPoints:20 Weight:5>,Lab 10 Points Grade <Numeric MaxPoints:9>,"
+    "End-of-Line Indicator\n#41001,#ann,Alder,Ann,,3,#\n"
+    "#41002,#bob,Birch,Bob,,4,#\n")
+
+
+class Renames(IntakeClass):
+    def gradescope(self, top, number, score, *people):
+        self.code(f"{top}/submission_{number}/a.c", score)
+        with open(f"{top}/submission_metadata.yml", "a") as file:
+            file.write(f"submission_{number}:\n  :submitters:\n" + "".join(
+                f"  - :name: {name}\n    :sid: '{sid}'\n    :email: {email}\n"
+                for name, sid, email in people)
+                + f"  :created_at: 2026-10-0{number} 9:00 Z\n")
+
+    def rows(self):
+        return {row["name"]: row["final"] for row in
+                self.table("rpc-results/marks.csv", "student").values()}
+
+    def test_every_name_that_a_student_had_identifies_her(self):
+        for at, name in enumerate(("alderann", "oakann", "walnutann")):
+            self.code(f"d{at}/{name}_101_700{at}_a.c", 5 + at)
+            self.do(f"d{at} --lab rpc")
+        self.write("o.json", [{"student": name, "total": "+1", "reason": name}
+                              for name in ("Ann Alder", "oakann-101")])
+        self.write("r.csv", "name\nAnn Walnut\n")
+        self.do("--report rpc-results --overrides o.json --roster r.csv")
+        self.assertEqual(self.rows(), {"Ann Walnut": "9"})
+
+    def test_revealing_the_names_keeps_the_student(self):
+        self.code("d1/anon_Xy1_7001_a.c", 5)
+        self.code("d2/alderann_101_7001_a.c", 5)
+        self.do("d1 --lab rpc")
+        self.do("d2 --lab rpc")
+        self.assertEqual(self.rows(), {"alderann": "5"})
+
+    def test_an_email_address_outweighs_a_mistyped_number(self):
+        self.gradescope("d1", 1, 5, ("Ann", "2", "ann@x.edu"))
+        self.do("d1 --lab rpc")
+        self.gradescope("d2", 1, 5, ("Ann", "1", "ann@x.edu"))
+        self.gradescope("d2", 2, 10, ("Abe", "2", "abe@x.edu"))
+        self.do("d2 --lab rpc")
+        self.assertEqual(sorted(os.listdir("rpc-results/students")),
+                         ["Abe-2", "Ann-2"])
+        self.assertEqual(self.rows(), {"Ann": "5", "Abe": "9"})
+
+    def test_results_that_a_rename_has_split_are_joined(self):
+        """The earlier work counts, because the later is too late."""
+        self.gradescope("d1", 1, 5, ("Ann Alder", "", "ann@x.edu"))
+        self.gradescope("d2", 9, 8, ("Ann Oak", "1", "ann@x.edu"))
+        with mock.patch.object(KnownStudents, "as_stored", lambda _, new: new):
+            self.do("d1 --lab rpc")
+            self.do("d2 --lab rpc", 1)
+        self.assertEqual(self.rows(), {"Ann Alder": "5", "Ann Oak": "0"})
+        said = self.do("--report rpc-results", 1)
+        self.assertIn("joined: Ann_Alder-ann@x.edu is now Ann_Oak-1", said)
+        self.assertEqual(self.rows(), {"Ann Oak": ""})
+        said += self.do("d2 --lab rpc", 1)
+        self.assertEqual(self.rows(), {"Ann Oak": "5"})
+        self.assertEqual((said.count("joined"), said.count("fell")), (1, 0))
+
+    def test_namesakes_and_the_test_student_need_no_warning(self):
+        self.write("course.ini", COURSE + "partners =\n  101, 102\n")
+        self.write("book.csv", GRADEBOOK + (
+            '"Chen, Wei",101,a,A,\n"Birch, Bob",102,b,A,\n'
+            f'"Chen, Wei",103,c,A,\n"Testperson",999,{"5f" * 20},A,\n'))
+        for name in "group1_101", "chenwei_103", "testperson_999":
+            self.code(f"d/{name}_7{name[-3:]}_a.c", 7)
+        self.assertIn("test student was left out",
+                      self.do("d --lab rpc --canvas book.csv --column Lab"))
+        self.assertEqual(self.finals(), ["7"] * 3)
+        self.assertRegex(pathlib.Path("rpc-results/canvas.csv").read_text(),
+                         r",999,\w+,A,\n")
+
+    def test_canvas_names_are_read_as_canvas_writes_them(self):
+        """With the gradebook, or beside one name that has one reading."""
+        rng = random.Random(1)
+        for number in range(300):
+            name = "_".join(rng.choices(("team", "1", "22", "x9"),
+                                        k=rng.randint(1, 3)))
+            name = re.sub(r"_(\d+)_", r"\1", name)
+            late, user = rng.choice(("", "LATE_")), str(rng.randint(100, 999))
+            file = rng.choice(("a.c", "3_a.c", "20261001_2_a.c", "text.html"))
+            upload = "" if file == "text.html" else f"{70000 + number}_"
+            path = pathlib.Path(f"d/{name}_{late}{user}_{upload}{file}")
+            self.code("d/ann_50_70100_a.c", 1)
+            for users in [user], []:
+                found = _canvas_names.read(path, users)
+                self.assertEqual((found.name, found.user, found.file),
+                                 (name, user, file), path)
+
+
+class Downloads(IntakeClass):
+    def test_brightspace_from_the_download_to_the_gradebook(self):
+        for name, score in (("7-5 - Ann Alder - Oct 1, 2026 1022 AM/a.c", 4),
+                            ("7-5 - Ann Alder - Oct 1, 2026 1130 PM/a.c", 9),
+                            ("8-5 - Bob Birch - 3 oktober 2026 915 - a.c", 5)):
+            self.code(f"d/{name}", score)
+        self.write("d/index.html", "<html>")
+        self.write("book.csv", BRIGHTSPACE)
+        self.command("d", "--lab", "rpc", "--brightspace", "book.csv",
+                     "--column", "Lab 1", "--scale", status=0)
+        self.assertEqual(
+            pathlib.Path("rpc-results/brightspace.csv").read_text(),
+            "OrgDefinedId,Username,Last Name,First Name,Lab 1 Points Grade "
+            "<Numeric MaxPoints:20 Weight:5>,End-of-Line Indicator\n"
+            "#41001,#ann,Alder,Ann,18,#\n#41002,#bob,Birch,Bob,8,#\n")
+
+    def test_an_ambiguous_date_from_brightspace_is_named(self):
+        self.code("d/7-5 - Ann Alder - 01-10-2026 1022/a.c", 4)
+        self.assertIn("may be 10 January or 01 October",
+                      self.do("d --look --lab rpc", 1))
+
+    def test_a_question_id_of_prairielearn_may_have_slashes(self):
+        self.code("d/H/ann@x.edu_1_ds/labs/rpc_1_1_4700_a.c", 4)
+        self.code("d/H/ann@x.edu_1_ds/labs/rpc_1_2_4711_a.c", 9)
+        with zipfile.ZipFile("d.zip", "w") as archive:
+            for path in pathlib.Path("d").rglob("*"):
+                archive.write(path, path.relative_to("d"))
+        for download in "d", "d.zip":
+            self.do(f"{download} --lab rpc --fresh", 1)
+            self.assertEqual(self.finals(), ["9"])
+
+    def test_an_unpacked_upload_from_autolab_stays_a_directory(self):
+        self.code("d/ann@x.edu_2_handin/1-rpc/a.c", 4)
+        self.code("d/ann@x.edu_2_handin/run_1_2_3_log.txt", 4)
+        self.do("d --lab rpc", 1)
+        self.assertEqual(self.finals(), ["4"])
+
+    def moodle(self, *rows):
+        self.write("w.csv", (
+            "Identifier,Full name,Status,Grade,Maximum grade,Last modified "
+            "(submission),Last modified (grade)\n") + "".join(
+            f"Participant {at},s{at},{status},,10,2026-10-{when},-\n"
+            for at, (status, when) in enumerate(rows)))
+        for at in range(len(rows)):
+            self.code(f"d/s{at}_{at}_assignsubmission_file/a.c", 10)
+        return self.do("d --lab rpc --moodle w.csv", None)
+
+    def test_moodles_status_reveals_another_time_zone(self):
+        statuses = ("Submitted - - ", "Submitted - 22 hours late",
+                    "Abgegeben - 3 Stunden später", "Nộp - Muộn 1 giờ")
+        said = self.moodle(*zip(statuses, (
+            "02 02:15", "03 01:59", "02 06:59", "02 04:59")))
+        self.assertRegex(said, r"lateness of s0 \(0\); s1 \(1\)\. .*time zone")
+        self.assertEqual(said.count("warning: "), 1, said)
+        said = self.moodle(*zip(statuses, (
+            "01 22:15", "02 21:59", "02 02:59", "02 00:59")))
+        self.assertNotIn("warning", said)
+        self.assertEqual(self.finals(), ["10", "9", "9", "9"])
