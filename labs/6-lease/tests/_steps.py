@@ -39,7 +39,7 @@ async def promise_expires(c: Cluster) -> None:
         await until_ms(c, heard_ms + after_ms)
         await refused(c, three, term, f"node 1 heard from the leader "
                       f"{after_ms} ms ago, whatever the wall clock shows",
-                      has_leader=term == 3)
+                      is_harmless=term == 3)
     await c.jump_wall(1, -3 * voter.HOUR_MS)
     await until_ms(c, answered_ms + PROMISE_MS + NEAR_MS)
     await granted(c, three, 9, "the leader has been silent for longer than "
@@ -64,7 +64,8 @@ async def any_request_promises(c: Cluster) -> None:
         await two.outcome_of(await voter.speaks(two, what, term))
         await until_ms(c, sent_ms + PROMISE_MS - 2 * NEAR_MS)
         await refused(c, three, 20, f"the leader of term {term} sent {what} "
-                      f"{PROMISE_MS - 2 * NEAR_MS} ms ago")
+                      f"{PROMISE_MS - 2 * NEAR_MS} ms ago",
+                      is_harmless=what not in voter.APPENDS)
     await c.sleep(LONG_MS)
     await granted(c, three, 30, "the leader has been silent for longer than "
                   "election_min_ms")
