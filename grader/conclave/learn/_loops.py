@@ -63,4 +63,5 @@ class Loops:
             process = reaper.look_up(pid)
             if process and process.state != "Z":
                 running.append(loop)
-        return min(running, key=lambda loop: not loop.place, default=None)
+        running.sort(key=lambda loop: not loop.place)
+        return running[0] if running else None
