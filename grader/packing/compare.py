@@ -233,7 +233,8 @@ def update_warning(root: pathlib.Path, courses: Sequence[Course]) -> List[str]:
             if number != kit.number(root)}
     changed: Dict[str, List[str]] = {}  # by the last kit that lacks a test
     for course in courses:
-        names = {f"{course.lab.name}/{test._listed_name}" for test in course.tests
+        names = {f"{course.lab.name}/{test._listed_name}"
+                 for test in course.tests
                  if not (test.hidden or test.from_course)}
         lacking = [number for number, known in kits.items()
                    if names & known and names - known]

@@ -8,8 +8,8 @@ from typing import Collection, Iterator, List, Sequence
 
 from basics import lab_names
 from conclave.common.failure import GraderError
-from conclave.course import (_test_names, discover, frozen_tests, kit, official,
-                             own_labs, releases, syllabus)
+from conclave.course import (_test_names, discover, frozen_tests, kit,
+                             official, own_labs, releases, syllabus)
 from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
 from conclave.course.itinerary import Itinerary

@@ -42,7 +42,7 @@ def _selected(pattern: str, lab: str, tests: Sequence[Test]) -> List[Test]:
 def matching(key: str, pattern: str, lab: str, tests: Sequence[Test]
              ) -> List[Test]:
     """_selected(), which must not be empty."""
-    # If a hidden test has taken a name, `drop` and `points` mean the kit's test.
+    # If a hidden test has taken a name, the keys still mean the kit's test.
     found = _selected(pattern, lab, tests) or \
         _selected(pattern + _KIT_SUFFIX, lab, tests)
     if not found:

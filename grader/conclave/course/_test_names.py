@@ -1,9 +1,9 @@
 """Tests that share a name.
 
-A new kit must not take a name from a course or a student. If their test has the
-name of one that the kit added after the lab's first release, theirs keeps the
-name, and the kit's gets spec._KIT_SUFFIX. The kit's test keeps its step, its
-seeds and its place in the lists of released kits.
+A new kit must not take a name from a course or a student. If their test has
+the name of one that the kit added after the lab's first release, theirs keeps
+the name, and the kit's gets spec._KIT_SUFFIX. The kit's test keeps its step,
+its seeds and its place in the lists of released kits.
 """
 
 from __future__ import annotations
@@ -24,16 +24,18 @@ _OLDER = pathlib.Path(__file__).resolve().parents[3] / "handout" / "older"
 
 
 def resolved(course: Course, kit_packages: Sequence[str]) -> Course:
-    """Renames each test or check of the kit whose name a later test of `course`
-    has too. The kit's are defined in `kit_packages`. Other duplicates remain."""
+    """Renames each test or check from `kit_packages` whose name a later test
+    of `course` has too. Other duplicates remain."""
     tests = [*course.lab.checks, *course.tests]
     names = [test.name for test in tests]
     if len(set(names)) == len(names):
         return course
     for later, name in enumerate(names):
         first = names.index(name)
-        if first == later or tests[first].name != name or not _was_free(course.lab, name) or \
-                tests[first].function.__module__.partition(".")[0] not in kit_packages:
+        if first == later or tests[first].name != name:
+            continue
+        package = tests[first].function.__module__.partition(".")[0]
+        if package not in kit_packages or not _was_free(course.lab, name):
             continue
         module = tests[later].function.__module__
         for index, test in enumerate(tests[:later]):
@@ -41,15 +43,18 @@ def resolved(course: Course, kit_packages: Sequence[str]) -> Course:
                 tests[index] = _with_suffix(test, name)
         tests[later] = tests[later]._with(takes_kit_name=True)
     count = len(course.lab.checks)
-    return replace(course, lab=replace(course.lab, checks=tuple(tests[:count])),
-                   tests=tuple(tests[count:]))
+    lab = replace(course.lab, checks=tuple(tests[:count]))
+    return replace(course, lab=lab, tests=tuple(tests[count:]))
 
 
 def _was_free(lab: Lab, name: str) -> bool:
     """Whether the first kit with this lab had no test of this name."""
     for kit in releases.kits(_OLDER, "tests"):
-        ids = {line.split()[0] for line in releases.read(_OLDER, kit, "tests")
-               if line.startswith(f"{lab.name}/")}
+        ids = {
+            line.split()[0]
+            for line in releases.read(_OLDER, kit, "tests")
+            if line.startswith(f"{lab.name}/")
+        }
         if ids:
             return f"{lab.name}/{name}" not in ids
     return False
@@ -57,24 +62,30 @@ def _was_free(lab: Lab, name: str) -> bool:
 
 def _with_suffix(test: Test, name: str) -> Test:
     """The test with the suffix wherever it mentions `name`."""
+
     def renamed(other: str) -> str:
         return other + _KIT_SUFFIX if other == name else other
 
-    return test._with(name=renamed(test.name), needs=tuple(map(renamed, test.needs)),
-                      behind=tuple(map(renamed, test.behind)))
+    return test._with(
+        name=renamed(test.name),
+        needs=tuple(map(renamed, test.needs)),
+        behind=tuple(map(renamed, test.behind)),
+    )
 
 
 def lost_tests(courses: Iterable[Course]) -> List[str]:
-    """A warning for each test that a later function of its file has replaced."""
+    """A warning for each test that a later function has replaced."""
     warnings = []
     for course in courses:
         for test in course.lab.with_checks(course.tests):
             for line in test.replaces_lines:
                 code = inspect.unwrap(test.function).__code__
                 warnings.append(
-                    f"{place(code.co_filename, line)}: this test does not run and gives no "
-                    f"points, because line {code.co_firstlineno} defines "
-                    f"{test.function.__name__} again; rename one of the two functions")
+                    f"{place(code.co_filename, line)}: this test does not run "
+                    f"and gives no points, because line {code.co_firstlineno} "
+                    f"defines {test.function.__name__} again; rename one of "
+                    "the two functions"
+                )
     return warnings
 
 
@@ -84,6 +95,9 @@ def renamed_tests(courses: Iterable[Course]) -> List[str]:
     for course in courses:
         for test in course.lab.with_checks(course.tests):
             if test.takes_kit_name:
-                notes.append(f"{course.lab.name}/{test.name} is an added test; the kit's test "
-                             f"of that name is called {test.name}{_KIT_SUFFIX}")
+                notes.append(
+                    f"{course.lab.name}/{test.name} is an added test; the "
+                    "kit's test of that name is called "
+                    f"{test.name}{_KIT_SUFFIX}"
+                )
     return notes

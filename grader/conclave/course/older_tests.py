@@ -74,8 +74,9 @@ class OlderTests:
                         test.for_kit(number),
                         points=test.points if is_kept
                         else points[test._listed_name],
-                        own_labs=test.own_labs
-                        and (is_kept or Change.OWN_LABS_ARE_CHARGED.is_in(number)),
+                        own_labs=test.own_labs and (
+                            is_kept
+                            or Change.OWN_LABS_ARE_CHARGED.is_in(number)),
                         needs=tuple(name for name in test.needs
                                     if name not in merged)))
         return older
@@ -113,8 +114,9 @@ class OlderTests:
         parts = self._lines(self._tested, "order").get(lab.name, {})
         ranks = {name: rank for names in parts.values()
                  for rank, name in enumerate(names.split())}
-        return sorted(self.asked(lab, tests),
-                      key=lambda test: ranks.get(test._listed_name, len(ranks)))
+        return sorted(
+            self.asked(lab, tests),
+            key=lambda test: ranks.get(test._listed_name, len(ranks)))
 
     def _points(self, number: str, lab: Lab) -> Mapping[str, int]:
         """By name. A test that is gone left its points to its successor."""

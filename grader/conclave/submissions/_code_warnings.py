@@ -16,7 +16,9 @@ from .stage_files import Taken
 MAX_LINES = 12  # of each of the two lists
 _DIAGNOSTIC = re.compile(
     r"^(?P<path>[^\s:][^:\n]*):(?P<position>\d+(?::\d+)?): "
-    r"(?P<level>warning|error): (?P<text>.*?)(?: \[-W[^\]]*\])?$", re.MULTILINE)
+    r"(?P<level>warning|error): (?P<text>.*?)(?: \[-W[^\]]*\])?$",
+    re.MULTILINE,
+)
 _QUOTED = re.compile(r"'[^']*'")
 
 
@@ -35,16 +37,26 @@ def report(builder: Builder, taken: Mapping[str, Taken]) -> Report:
     directory of each lab."""
     warnings = list(_diagnostics("".join(builder.messages), "warning", taken))
     warned = {warning.place for warning in warnings}
-    extensions = [error for error in _diagnostics(_strict_output(builder), "error", taken)
-                  if error.place not in warned]
+    extensions = [
+        error
+        for error in _diagnostics(_strict_output(builder), "error", taken)
+        if error.place not in warned
+    ]
     sentences = []
     if warnings:
-        sentences.append("The compiler gave the warnings above. They cost no points, "
-                         "but are often bugs.")
+        sentences.append(
+            "The compiler gave the warnings above. They cost no points, "
+            "but are often bugs."
+        )
     if extensions:
-        sentences.append('Rewrite the code that is marked "not C11" above. If the staff\'s '
-                         "compiler rejects it, you lose the tests that need its file.")
-    return Report([*_listed(warnings, "warning"), *_listed(extensions, "not C11")], sentences)
+        sentences.append(
+            'Rewrite the code that is marked "not C11" above. If the staff\'s '
+            "compiler rejects it, you lose the tests that need its file."
+        )
+    return Report(
+        [*_listed(warnings, "warning"), *_listed(extensions, "not C11")],
+        sentences,
+    )
 
 
 def _strict_output(builder: Builder) -> str:
@@ -55,12 +67,18 @@ def _strict_output(builder: Builder) -> str:
         targets = {f"objects-{copy.name}" for copy in recipe.copies} - checked
         checked |= targets
         if targets:
-            output += builder.rebuild(recipe, [*sorted(targets), "MEMCHECK=c11"],
-                                      recipe.out.with_name(f"{recipe.out.name}.c11"), [])[0]
+            output += builder.rebuild(
+                recipe,
+                [*sorted(targets), "MEMCHECK=c11"],
+                recipe.out.with_name(f"{recipe.out.name}.c11"),
+                [],
+            )[0]
     return output
 
 
-def _diagnostics(output: str, level: str, taken: Mapping[str, Taken]) -> Iterator[Diagnostic]:
+def _diagnostics(
+    output: str, level: str, taken: Mapping[str, Taken]
+) -> Iterator[Diagnostic]:
     for found in _DIAGNOSTIC.finditer(output):
         if found["level"] != level:
             continue
@@ -73,14 +91,17 @@ def _diagnostics(output: str, level: str, taken: Mapping[str, Taken]) -> Iterato
 
 
 def _listed(diagnostics: Sequence[Diagnostic], label: str) -> List[str]:
-    """One line for each kind, so that a frequent one does not hide the others."""
+    """One line for each kind, so that a frequent one hides no other."""
     kinds: Dict[str, List[Diagnostic]] = {}
     for diagnostic in dict.fromkeys(diagnostics):
-        kinds.setdefault(_QUOTED.sub("", diagnostic.text), []).append(diagnostic)
+        kinds.setdefault(_QUOTED.sub("", diagnostic.text), []).append(
+            diagnostic
+        )
     lines = []
     for first, *others in kinds.values():
         more = f" (and {len(others)} like it)" if others else ""
         lines.append(f"{first.place}: {label}: {first.text}{more}")
     if len(lines) > MAX_LINES:
-        lines[MAX_LINES - 1:] = [f"... and {len(lines) - MAX_LINES + 1} more kinds"]
+        rest = f"... and {len(lines) - MAX_LINES} more"
+        return [*lines[:MAX_LINES], rest]
     return lines

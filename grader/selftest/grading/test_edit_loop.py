@@ -147,14 +147,16 @@ class EditLoop(unittest.TestCase):
         path = self.home / "labs/2-election/election.c"
         line = path.read_text().count("\n") + 1
         with open(path, "a") as file:
-            file.write("static int peer_of(void *arg) { return arg; }\n"
-                       + "".join(f"static char empty{n}[0];\n" for n in range(30))
-                       + "static int next(int term) { return ({ term + 1; }); }\n")
+            file.write("static int peer_of(void *arg) { return arg; }\n")
+            file.writelines(f"static char empty{n}[0];\n" for n in range(30))
+            file.write("static int next(int n) { return ({ n + 1; }); }\n")
         for _ in range(2):  # The second run has nothing to compile.
             status, text = self.run_there("make", "-s", "submission")
             self.assertEqual(status, 0)
-            for number, label in (line, "warning"), (line + 1, "not C11"), (line + 31, "not C11"):
-                self.assertRegex(text, rf"(?m)^labs/2-election/election.c:{number}:\d+: {label}: ")
+            for number, label in ((line, "warning"), (line + 1, "not C11"),
+                                  (line + 31, "not C11")):
+                self.assertRegex(text, r"(?m)^labs/2-election/election.c:"
+                                       rf"{number}:\d+: {label}: ")
             self.assertEqual(text.count(f"election.c:{line}:"), 1, text)
             self.assertIn("the staff's compiler", " ".join(text.split()))
 

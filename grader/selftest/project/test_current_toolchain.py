@@ -7,12 +7,16 @@ from c_bugs import ONE_TEST, TWO_TESTS, Planted
 from conclave.reports import timeline
 
 SLOW = 130
-# It is correct on every machine that the kit supports, but gcc 14 and clang 16 reject it.
+# This code works, but gcc 14 and clang 16 reject it by default.
 LIBERTIES = """
 static count;
 static void run_errand(struct errand *errand) { count += errand == NULL; }
 static void take(void *peer) { long id = peer; count += id; return count; }
-static void planted(void) { co_spawn("errand", run_errand, NULL); take(1L); } /* here */
+static void planted(void)
+{
+    co_spawn("errand", run_errand, NULL); /* here */
+    take(1L);
+}
 """
 
 
@@ -22,12 +26,18 @@ class Reports:
     compiler = ""
 
     def run_grade(self, *args, **environment):
-        return self.grade(*args, **current_toolchain.environment(self.compiler), **environment)
+        return self.grade(
+            *args,
+            **current_toolchain.environment(self.compiler),
+            **environment,
+        )
 
     def test_a_lab_earns_all_points_in_the_sandbox(self):
         self.plant(LIBERTIES)
         screen = self.run_grade("--world", "sim", "--sandbox", "auto")
-        self.assertEqual((self.status, self.results["score"]), (0, 100), self.output)
+        self.assertEqual(
+            (self.status, self.results["score"]), (0, 100), self.output
+        )
         self.assertRegex(self.output, self.line("here") + r":\d+: warning")
         self.assertIn("Sandbox: ", screen)
 
@@ -39,27 +49,46 @@ class Reports:
     def test_a_failed_assertion_is_the_cause(self):
         for call in "fail(NULL);", 'co_spawn("fail", fail, NULL);':
             with self.subTest(call):
-                self.plant(LIBERTIES + "static void fail(void *arg)\n{\n"
-                           "    assert(arg != NULL); /* at */\n}", f"planted(); {call}")
+                self.plant(
+                    LIBERTIES + "static void fail(void *arg)\n{\n"
+                    "    assert(arg != NULL); /* at */\n}",
+                    f"planted(); {call}",
+                )
                 pages = self.folder / "pages"
-                screen = self.run_grade(*ONE_TEST, "--html", pages, CONCLAVE_STEPS="1")
-                self.assert_shows(screen, "failed an assertion in fail",
-                                  "location " + self.line("at"))
-                self.assertNotRegex(self.output, "invalid pointer|Memory warning|build failed")
-                page, = pages.glob("election-*.html")
+                screen = self.run_grade(
+                    *ONE_TEST, "--html", pages, CONCLAVE_STEPS="1"
+                )
+                self.assert_shows(
+                    screen,
+                    "failed an assertion in fail",
+                    "location " + self.line("at"),
+                )
+                self.assertNotRegex(
+                    self.output, "invalid pointer|Memory warning|build failed"
+                )
+                (page,) = pages.glob("election-*.html")
                 self.assertIn("debugger", timeline.data_of(page.read_text()))
 
     def test_a_memory_bug_gets_its_lines(self):
-        self.plant(LIBERTIES + """
+        self.plant(
+            LIBERTIES
+            + """
 static char *volatile block;
 static void misuse(void)
 {
     block = malloc(8); /* allocated */
     free(block); /* freed */
     count = block[1]; /* at */
-}""", "planted(); misuse();")
-        self.assert_shows(self.run_grade(*TWO_TESTS), "use after free", self.line("at"),
-                          self.line("freed"), self.line("allocated"))
+}""",
+            "planted(); misuse();",
+        )
+        self.assert_shows(
+            self.run_grade(*TWO_TESTS),
+            "use after free",
+            self.line("at"),
+            self.line("freed"),
+            self.line("allocated"),
+        )
         self.assertEqual(self.status, 0, self.output)
 
 

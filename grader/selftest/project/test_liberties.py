@@ -15,13 +15,24 @@ from paths import ROOT
 
 SLOW = 30
 ACCEPTED = {**liberties.WARNED, **liberties.VALID, **liberties.EXTENSIONS}
-# Defaults of newer compilers and of distributions. They come before the kit's options.
-OTHER_DEFAULTS = ("-std=gnu2x -fcommon -Wformat -Werror=format-security -Werror=implicit-int "
-                  "-Werror=incompatible-pointer-types -Werror=int-conversion -Werror=return-type")
+# Defaults of other compilers. They come before the kit's options.
+OTHER_DEFAULTS = (
+    "-std=gnu2x -fcommon -Wformat -Werror=format-security "
+    "-Werror=implicit-int -Werror=incompatible-pointer-types "
+    "-Werror=int-conversion -Werror=return-type"
+)
 UNION = """
 union value { char flag; long long number; };
-static long long cleared(void) { union value value = {0}; return value.number; }
-static void soil(void) { volatile char junk[256]; for (int i = 0; i < 256; i++) junk[i] = 1; }
+static long long cleared(void)
+{
+    union value value = {0};
+    return value.number;
+}
+static void soil(void)
+{
+    volatile char junk[256];
+    for (int i = 0; i < 256; i++) junk[i] = 1;
+}
 int main(void) { soil(); return cleared() != 0; }"""
 
 
@@ -32,12 +43,16 @@ class Table:
 
     def setUp(self):
         if not shutil.which(self.compiler):
-            self.skipTest(current_toolchain.MISSING if "/" in self.compiler
-                          else f"{self.compiler} is not installed")
+            self.skipTest(
+                current_toolchain.MISSING
+                if "/" in self.compiler
+                else f"{self.compiler} is not installed"
+            )
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.top = pathlib.Path(directory.name)
-        self.lab, self.objects = self.top / "lab", self.top / "out/obj/2-election"
+        self.lab = self.top / "lab"
+        self.objects = self.top / "out/obj/2-election"
 
     def make(self, table, *args):
         """Compiles each entry as a file of lab 2. Returns the output."""
@@ -46,33 +61,66 @@ class Table:
         for name, code in table.items():
             (self.lab / f"{name}.c").write_text(code + "\n")
         return subprocess.run(
-            ["make", "-sk", "objects-2-election", f"CC={self.compiler} {self.defaults}",
-             "CONCLAVE_CROSS=1", "CONCLAVE_CACHE=", f"BUILD={self.top}/build",
-             f"OUT={self.top}/out", f"STAGE_election={self.lab}", *args],
-            cwd=ROOT, env={"PATH": os.environ["PATH"], "LC_ALL": "C"}, text=True,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+            [
+                "make",
+                "-sk",
+                "objects-2-election",
+                f"CC={self.compiler} {self.defaults}",
+                "CONCLAVE_CROSS=1",
+                "CONCLAVE_CACHE=",
+                f"BUILD={self.top}/build",
+                f"OUT={self.top}/out",
+                f"STAGE_election={self.lab}",
+                *args,
+            ],
+            cwd=ROOT,
+            env={"PATH": os.environ["PATH"], "LC_ALL": "C"},
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        ).stdout
 
     def rejected(self, table):
-        return {name for name in table if not (self.objects / f"{name}.c.o").exists()}
+        return {
+            name
+            for name in table
+            if not (self.objects / f"{name}.c.o").exists()
+        }
 
     def test_liberties_are_warnings_and_undeclared_functions_are_errors(self):
         table = {**ACCEPTED, **liberties.REJECTED}
         output = self.make(table)
         self.assertEqual(self.rejected(table), set(liberties.REJECTED), output)
-        warned = set(re.findall(r"(\w+)\.c:[\d:]+ warning: (?!no previous prototype)", output))
+        warned = set(
+            re.findall(
+                r"(\w+)\.c:[\d:]+ warning: (?!no previous prototype)", output
+            )
+        )
         self.assertEqual(set(liberties.WARNED) - warned, set())
-        self.assertNotRegex(output, r"(?m)^(cc1: |clang\S*: )?warning: ")  # about an option
+        self.assertNotRegex(
+            output, r"(?m)^(cc1: |clang\S*: )?warning: "
+        )  # about an option
 
     def test_the_memory_checks_accept_them(self):
         output = self.make(liberties.WARNED, "MEMCHECK=valgrind")
         self.assertEqual(self.rejected(liberties.WARNED), set(), output)
 
     def test_the_step_debugger_accepts_them(self):
-        self.make(liberties.WARNED, "MEMCHECK=steps", "MEMCHECK_LABS=2-election")
-        command = (self.objects / "typed_callback.c.o.command").read_text().split("\0")
-        options = instrument.fixed_command(command[:command.index("-c")])
-        done = subprocess.run([*options, "-fsyntax-only", *self.lab.iterdir()], cwd=ROOT,
-                              capture_output=True, text=True)
+        self.make(
+            liberties.WARNED, "MEMCHECK=steps", "MEMCHECK_LABS=2-election"
+        )
+        command = (
+            (self.objects / "typed_callback.c.o.command")
+            .read_text()
+            .split("\0")
+        )
+        options = instrument.fixed_command(command[: command.index("-c")])
+        done = subprocess.run(
+            [*options, "-fsyntax-only", *self.lab.iterdir()],
+            cwd=ROOT,
+            capture_output=True,
+            text=True,
+        )
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 
     def test_the_strict_build_rejects_only_extensions(self):
@@ -91,11 +139,19 @@ class Table:
         self.assertEqual(self.rejected(table), set(table))
 
     def link(self):
-        return subprocess.run([self.compiler, *self.objects.glob("*.o"), "-o", self.top / "run"],
-                              capture_output=True, text=True)
+        return subprocess.run(
+            [self.compiler, *self.objects.glob("*.o"), "-o", self.top / "run"],
+            capture_output=True,
+            text=True,
+        )
 
     def test_two_files_cannot_define_one_variable(self):
-        self.make({"first": "int term; int main(void) { return term; }", "second": "int term;"})
+        self.make(
+            {
+                "first": "int term; int main(void) { return term; }",
+                "second": "int term;",
+            }
+        )
         self.assertIn("multiple definition", self.link().stderr)
 
     def test_a_zero_initializer_clears_a_whole_union(self):
@@ -116,7 +172,11 @@ class CurrentGcc(Table, unittest.TestCase):
     compiler = str(current_toolchain.BIN / "gcc")
 
     def test_what_only_gcc_has_compiles(self):
-        table = {**liberties.GCC_ONLY, **liberties.NOT_IN_CLANG, **liberties.NOT_IN_CLANG_14}
+        table = {
+            **liberties.GCC_ONLY,
+            **liberties.NOT_IN_CLANG,
+            **liberties.NOT_IN_CLANG_14,
+        }
         output = self.make(table)
         self.assertEqual(self.rejected(table), set(), output)
 
@@ -126,4 +186,6 @@ class CurrentClang(Table, unittest.TestCase):
 
     def test_what_clang_14_rejects_compiles(self):
         output = self.make(liberties.NOT_IN_CLANG_14)
-        self.assertEqual(self.rejected(liberties.NOT_IN_CLANG_14), set(), output)
+        self.assertEqual(
+            self.rejected(liberties.NOT_IN_CLANG_14), set(), output
+        )

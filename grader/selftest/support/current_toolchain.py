@@ -5,7 +5,9 @@ import pathlib
 
 from paths import ROOT
 
-PREFIX = pathlib.Path(os.environ.get("CONCLAVE_TOOLCHAIN") or ROOT / "build/toolchain").absolute()
+PREFIX = pathlib.Path(
+    os.environ.get("CONCLAVE_TOOLCHAIN") or ROOT / "build/toolchain"
+).absolute()
 BIN = PREFIX / "bin"
 MISSING = "needs the toolchain that .ci/run installs"
 
@@ -16,5 +18,8 @@ def has(program):
 
 def environment(compiler):
     """The variables for a command that uses only this toolchain."""
-    return {"PATH": f"{BIN}:{os.environ['PATH']}", "CC": compiler,
-            "BUILD": f"{os.environ.get('BUILD', 'build')}/current-{compiler}"}
+    return {
+        "PATH": f"{BIN}:{os.environ['PATH']}",
+        "CC": compiler,
+        "BUILD": f"{os.environ.get('BUILD', 'build')}/current-{compiler}",
+    }
