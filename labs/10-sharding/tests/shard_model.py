@@ -36,13 +36,13 @@ def is_same(wanted: Any, reply: Any) -> bool:
 
 def check_same(c: Cluster, rule: str, what: str, wanted: Any, reply: Any,
                why: str, hint: Optional[str] = None,
-               command: str = "") -> None:
+               command: str = "", is_harmless: bool = False) -> None:
     """A reply; or, where a word is wanted, how an error begins. `command` is
     for _harm_of."""
     c.check(is_same(wanted, reply),
             expected=f"{what} returns {wanted!r}: {why}",
             observed=f"it returned {reply!r}", rule=rule, hint=hint,
-            violates=_harm_of(command, wanted, reply))
+            violates="" if is_harmless else _harm_of(command, wanted, reply))
 
 
 class Keys:
