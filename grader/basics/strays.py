@@ -47,7 +47,7 @@ def find(root: pathlib.Path) -> List[str]:
 def below(directory: str) -> Iterator[str]:
     """The copies below a directory. A build accounts for a lab's C files."""
     names = _listing(directory)
-    skipped = ("__pycache__", ".c") if "lab.mk" in names else "__pycache__"
+    skipped = ("__pycache__", ".c") if "lab.mk" in names else ("__pycache__",)
     for name in (name for name in names if not name.endswith(skipped)):
         path = f"{directory}/{name}"
         if original_of(path):

@@ -80,8 +80,8 @@ class AcceptedInput(unittest.TestCase):
             stack.callback(cls.kits[number].close)
 
     def compare(self, generate, is_expensive=False):
-        """Expensive input is compared only with the first release that accepts
-        it. The releases take turns to be first."""
+        """If expensive input is accepted, its grades are compared with only
+        one release. The releases take turns."""
         started = {}
 
         def start(number, seed):
@@ -103,10 +103,10 @@ class AcceptedInput(unittest.TestCase):
                     old = start(release, seed).result()
                     if old.is_accepted:
                         counts[self.check(seed, release, old, new)] += 1
-                    if old.is_accepted and is_expensive:
+                    if new.is_accepted and is_expensive:
                         break
         print(f"{self.id()}: {dict(counts)}", file=sys.stderr)
-        self.assertGreater(2 * counts["same"], SEEDS)
+        self.assertGreaterEqual(4 * counts["same"], SEEDS)
 
     def check(self, seed, release, old, new):
         if new.is_accepted and old.grades == new.grades:

@@ -29,8 +29,8 @@ def saved(rng, rows):
 
 def marks(top, output):
     text = (top / "work/results/marks.csv").read_text(encoding="utf-8-sig")
-    rows = csv.DictReader(text.splitlines(),
-                          delimiter=";" if text.startswith("student;") else ",")
+    delimiter = ";" if text.startswith("student;") else ","
+    rows = csv.DictReader(text.splitlines(), delimiter=delimiter)
     return {row["student"]: (row["final"], row["out of"]) for row in rows}
 
 
@@ -78,7 +78,8 @@ def points(rng, kit):
         total = form.format(rng.choice(("Total", "Score")), sum(maxima))
         if label and total.startswith("Score "):
             traits.add("a score with two maxima")
-        columns = columns * rng.choice((0, 1, 1)) + [(total, sums, sum(maxima))]
+        columns *= rng.choice((0, 1, 1))  # The total may stand alone.
+        columns.append((total, sums, sum(maxima)))
     for _ in range(rng.choice((0, 1, 1, 2))):
         heading, cells = _extra_column(rng, len(people))
         columns.insert(rng.randint(0, len(columns)), (heading, cells, ""))
