@@ -20,7 +20,7 @@ from . import canvas, posting
 from .posting import Filled, Posted, Request
 
 _ITEM = re.compile(r"(?P<name>.+?)\s+Points\s+Grade\s*(<.*>)?", re.I | re.S)
-_MAXIMUM = re.compile(r"MaxPoints:\s*([\d.,]+)", re.I)
+_MAXIMUM = re.compile(r"Max\s*Points\s*:?\s*([\d.,]+)", re.I)
 
 
 def fill(roster: Roster, told: Class, request: Request, posted: Posted
@@ -36,7 +36,8 @@ def fill(roster: Roster, told: Class, request: Request, posted: Posted
     filled.notes.insert(0, f"Brightspace column: '{headings[target]}'")
     end = list(map(columns.letters, headings)).index(_BRIGHTSPACE_END)
     kept = sorted({*roster.uses, target} - {end}) + [end]
-    del roster.sheet.rows[:roster.header]
+    roster.sheet.rows[:] = [roster.sheet.rows[roster.header],
+                            *(person.row for person in roster.people)]
     for row in roster.sheet.rows:
         row.cells = [row.cells[at] if at < len(row.cells) else ""
                      for at in kept]
@@ -54,6 +55,10 @@ def find_column(roster: Roster, wanted: Optional[str]) -> int:
     if not items:
         raise Trouble(f"{roster.name} has no column of points; export it "
                       "again with 'Points grade'")
+    same = [at for at, name in items.items()
+            if name.casefold() == (wanted or "").casefold()]
+    if len(same) == 1:
+        return same[0]
     return canvas._named_column(roster, wanted, items)
 
 

@@ -15,6 +15,7 @@ import downloads
 from class_results import Results
 from full_run import IS_FULL
 from paths import ROOT, SUPPORT
+from previous_kit import WITH_COURSE_FILES
 
 SLOW = 60
 GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
@@ -105,6 +106,15 @@ EXPORTS[0][0].update({
                   "closed_after_days = 3\n[lab rpc]\ndue = 2026-10-01\n",
     "q.csv": "name,Quiz (5) [personal]\nada,1\nbea,1\nben,1\n"})
 EXPORTS[1][0]["q.csv"] = EXPORTS[0][0]["q.csv"] + "cem,1\neve,1\n"
+
+
+RENAMES = [
+    ({f"{top}/ada/1-rpc/a.c": "int good;",
+      f"{top}/{name}_a.c": f"int {code};"},
+     f"{top} --lab rpc --out r --grader ../rpc.py --allow-weak-sandbox "
+     "--twice 0")
+    for top, name, code in (("first", "alderann_7_51", "bad"),
+                            ("second", "oakann_7_52", "good too"))]
 
 
 class Older(Results):
@@ -231,6 +241,25 @@ class Older(Results):
         # Ben is listed because he loses his partner.
         self.check_teams("fa8d7a63", EXPORTS,
                          {"bea": "2", "ben": "1", "eve": "1"})
+
+    def test_a_student_whom_a_rename_has_split_is_joined(self):
+        self.write("rpc.py", (SUPPORT / "fake_grade.py").read_text().replace(
+            "finished=True", "finished=True, seconds=1"))
+        kits = list(WITH_COURSE_FILES.values())
+        for commit in kits if IS_FULL else (kits[0], kits[-1]):
+            with self.subTest(commit):
+                shutil.rmtree(self.folder / "kit", ignore_errors=True)
+                self.extract(commit)
+                self.play(self.folder / "kit", commit, RENAMES)
+                for step in ({}, "--report r"), RENAMES[1]:
+                    self.play(ROOT, commit, [step])
+                    self.assertEqual("joined" in self.said, not step[0])
+                    rows = self.table(f"{commit}/r/marks.csv", "student")
+                    self.assertEqual(
+                        {name: row["final"] for name, row in rows.items()},
+                        {"ada": "1", "oakann-7": "1"}, self.said)
+                self.assertTrue(any(self.folder.glob(
+                    f"{commit}/r/replaced/oakann-7/*/**/a.c")))
 
     def check_teams(self, commit, steps, corrected):
         def finals():

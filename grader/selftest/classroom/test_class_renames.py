@@ -17,7 +17,7 @@ BRIGHTSPACE = (
     "OrgDefinedId,Username,Last Name,First Name,Lab 1 Points Grade <Numeric "
     "MaxPoints:20 Weight:5>,Lab 10 Points Grade <Numeric MaxPoints:9>,"
     "End-of-Line Indicator\n#41001,#ann,Alder,Ann,,3,#\n"
-    "#41002,#bob,Birch,Bob,,4,#\n")
+    "#41002,#bob,Birch,Bob,,4,#\nTotal,,,,,7,\n")
 
 
 class Renames(IntakeClass):
@@ -115,7 +115,7 @@ class Downloads(IntakeClass):
         self.write("d/index.html", "<html>")
         self.write("book.csv", BRIGHTSPACE)
         self.command("d", "--lab", "rpc", "--brightspace", "book.csv",
-                     "--column", "Lab 1", "--scale", status=0)
+                     "--column", "lab 1", "--scale", status=0)
         self.assertEqual(
             pathlib.Path("rpc-results/brightspace.csv").read_text(),
             "OrgDefinedId,Username,Last Name,First Name,Lab 1 Points Grade "
