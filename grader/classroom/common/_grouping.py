@@ -211,7 +211,10 @@ def joined(group: Sequence[str], ending: str = "") -> str:
     parts = list(filter(None, map(_part, group)))
     if len(group) == 1 and not (parts and parts[0].cause == "refused"):
         return group[0] + ending
-    items = [part.item for part in parts]
-    text = Grouped(f"{parts[0].summary}: {'; '.join(items)}{ending}")
-    text.summary, text.items, text.ending = parts[0].summary, items, ending
+    return with_list(parts[0].summary, [part.item for part in parts], ending)
+
+
+def with_list(summary: str, items: Sequence[str], ending: str = "") -> str:
+    text = Grouped(f"{summary}: {'; '.join(items)}{ending}")
+    text.summary, text.items, text.ending = summary, items, ending
     return text

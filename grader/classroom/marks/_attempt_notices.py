@@ -17,6 +17,11 @@ from ..results.store import Graded
 from ..roster.identity import label
 from ._selection import Choice, Why
 
+ALL_MISSING_FILES = (
+    "not graded yet, because an earlier attempt should count, but its files "
+    "are missing. Download each from the submission's history, put it where "
+    "this list says, and grade again")
+
 
 def _labels(rows: Sequence[Graded]) -> str:
     return "; ".join(map(label, rows))
@@ -28,14 +33,26 @@ def missing_files(attempt: Attempt) -> str:
         return ("git finds no commit for the submission time; correct the "
                 "time, or fetch the clone's whole history and tags, and grade "
                 "again")
-    which = f"the submission of {times.from_iso(attempt.when)}" \
-        if attempt.when else "an earlier submission"
     advice = "put them in the download in place of the last upload"
     if attempt.name.startswith("submission_"):
         advice = ("download them from the submission's history on Gradescope, "
                   f"put them in the export as {attempt.name}/")
-    return (f"{which} should count, but its files are missing; {advice}, and "
-            "grade again")
+    return (f"{_which(attempt)} should count, but its files are missing; "
+            f"{advice}, and grade again")
+
+
+def missing_files_in_short(attempt: Attempt) -> str:
+    """For a list below ALL_MISSING_FILES; "" if that does not apply."""
+    if attempt.kind in (COMMIT, TAG):
+        return ""
+    if attempt.name.startswith("submission_"):
+        return f"{_which(attempt)}, in the export as {attempt.name}/"
+    return f"{_which(attempt)}, in place of the last upload"
+
+
+def _which(attempt: Attempt) -> str:
+    return f"the submission of {times.from_iso(attempt.when)}" \
+        if attempt.when else "an earlier submission"
 
 
 def about_history(rows: Sequence[Graded], choice: Choice, is_complete: bool

@@ -43,7 +43,7 @@ def _all_files(row: Graded) -> Dict[str, pathlib.Path]:
 
 def files_of(row: Graded) -> Dict[str, pathlib.Path]:
     """The answers, such as "1-rpc.md", and documents: "1-rpc/DESIGN.md"."""
-    return {name: path for name, path in _all_files(row).items()
+    return {name: path for name, path in sorted(_all_files(row).items())
             if not name.endswith(HOURS)}
 
 

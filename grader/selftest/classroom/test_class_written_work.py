@@ -206,6 +206,21 @@ class Warnings(Uploads):
         self.assertIn("s1 (1); s2 (2); s3 (3); s4 (4)",
                       self.do(f"--report rpc-results --withdraw {code}", 1))
 
+    def test_attempts_to_fetch_share_one_warning(self):
+        for at in 1, 2:
+            self.put_file(f"d/submission_{at}/answers.md", "Forgotten")
+        self.write("d/submission_metadata.yml", "".join(
+            f"submission_{at}:\n  :submitters:\n  - :name: s{at}\n"
+            f"  :created_at: 2026-10-01 9:00 Z\n  :history:\n  - :id: 1{at}\n"
+            "    :created_at: 2026-09-30 9:00 Z\n" for at in (1, 2)))
+        warning, = re.findall("warning: not graded.*",
+                              self.do("d --lab rpc", 1))
+        self.assertRegex(warning, "s1: .*submission_11/.*s2: .*submission_12/")
+        self.code("d/submission_11/a.c", 7)
+        self.do("d --lab rpc --reviewed " + warning[-7:-1], 1)
+        self.assertEqual(self.finals(), ["7", "0"])
+        self.assertEqual(text_of("answers/1-rpc/s1.md"), "Forgotten")
+
     def test_the_page_names_its_deadline_and_has_no_hashes(self):
         self.write("secret", "a long and secret text")
         self.write("course.ini", COURSE.replace(
