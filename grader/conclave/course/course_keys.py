@@ -72,7 +72,7 @@ class SharedKeys:
         "[level of guidance](teaching.md#levels-of-guidance)")
     safety_percent: int = key(
         WHOLE_PERCENT, SAFETY_PERCENT, STUDENTS,
-        "The share that a lab with safety tests "
+        "The share that a lab with safety tests or rules "
         "[withholds](instructor.md#how-labs-are-scored): 0 to 100, or `off`")
     partners: Partners = key(
         TEAMS, (), STAFF,
