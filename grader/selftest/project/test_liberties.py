@@ -101,6 +101,11 @@ class Table:
             output, r"(?m)^(cc1: |clang\S*: )?warning: "
         )  # about an option
 
+    def test_a_user_may_still_turn_a_warning_into_an_error(self):
+        table = {"no_result": "int main(void) { return 0; } int f(void) {}"}
+        self.make(table, "CFLAGS=-Werror=return-type")
+        self.assertEqual(self.rejected(table), set(table))
+
     def test_the_memory_checks_accept_them(self):
         output = self.make(liberties.WARNED, "MEMCHECK=valgrind")
         self.assertEqual(self.rejected(liberties.WARNED), set(), output)
