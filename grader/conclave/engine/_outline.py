@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import bisect
 from collections import Counter, defaultdict
-from typing import Dict, Iterable, Iterator, List, Sequence, Set, Tuple
+from typing import Dict, Iterable, Iterator, List, Sequence, Tuple
 
 from ..language.node import Node
 from ..language.scene import Scene
@@ -51,10 +51,11 @@ def _processes(scene: Scene, nodes: Iterable[Node]) -> Iterator[_Line]:
 
 
 def _elections(frames: Sequence[Frame]) -> Iterator[_Line]:
-    """A line for each leader, and for each candidate that never led."""
+    """A line for each leader, and for each other candidate. Unfinished code
+    may win an election and send nothing, so no line says that one was lost."""
     began_us: Dict[_Campaign, int] = {}
     led_us: Dict[_Campaign, int] = {}
-    voters: Dict[_Campaign, Set[int]] = defaultdict(set)
+    votes: Dict[_Campaign, List[Frame]] = defaultdict(list)
     for frame in frames:
         if frame.method not in (Method.REQUEST_VOTE, Method.APPEND_ENTRIES):
             continue
@@ -62,16 +63,17 @@ def _elections(frames: Sequence[Frame]) -> Iterator[_Line]:
         if frame.type == "REQUEST" and msg:
             times = began_us if frame.method == Method.REQUEST_VOTE else led_us
             times.setdefault((frame.frm, msg["term"]), frame.time_us)
-        elif msg.get("granted") and (frame.to, msg["term"]) not in led_us:
-            voters[frame.to, msg["term"]].add(frame.frm)
+        elif msg.get("granted") and frame.delivered_us:
+            votes[frame.to, msg["term"]].append(frame)
     for (node, term), time_us in led_us.items():
-        own = sorted(voters[node, term])
-        votes = f", with votes from {listed('node', own)}" if own else ""
-        yield time_us, f"node {node}  leads term {term}{votes}"
+        voters = sorted({vote.frm for vote in votes[node, term]
+                         if vote.delivered_us[0] <= time_us})
+        text = f", with votes from {listed('node', voters)}" if voters else ""
+        yield time_us, f"node {node}  leads term {term}{text}"
     for (node, term), time_us in began_us.items():
         if (node, term) not in led_us:
             yield time_us, (f"node {node}  asks for votes in term {term}, "
-                            "without becoming its leader")
+                            "and sends no heartbeat in it")
 
 
 def _drops(frames: Sequence[Frame], steps_us: Sequence[int]

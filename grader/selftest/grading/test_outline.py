@@ -6,6 +6,9 @@ import shlex
 import subprocess
 import unittest
 
+from conclave import Method, encode_reply, encode_request
+from conclave.engine import _outline
+from conclave.observed.frames import Frame
 from paths import ROOT
 
 SLOW = 5
@@ -47,3 +50,31 @@ class Outline(unittest.TestCase):
 
     def test_it_needs_a_replay(self):
         self.assertIn("--outline requires --replay", grade("--outline"))
+
+
+class Elections(unittest.TestCase):
+    def lines(self, *frames):
+        return [text for _, text in _outline._elections(frames)]
+
+    def request(self, method, time_us):
+        return Frame("REQUEST", method, 1, encode_request(method, term=1),
+                     time_us=time_us, frm=1, to=2)
+
+    def vote(self, voter, *delivered_us):
+        method = Method.REQUEST_VOTE
+        return Frame("REPLY", method, 1,
+                     encode_reply(method, term=1, granted=True), time_us=20,
+                     frm=voter, to=1, delivered_us=list(delivered_us))
+
+    def test_a_leader_has_only_the_votes_that_reached_it_in_time(self):
+        self.assertEqual(
+            self.lines(self.request(Method.REQUEST_VOTE, 10), self.vote(2, 30),
+                       self.vote(3), self.vote(4, 50), self.vote(5, 40),
+                       self.request(Method.APPEND_ENTRIES, 40)),
+            ["node 1  leads term 1, with votes from nodes 2, 5"])
+
+    def test_a_winner_that_sends_no_heartbeat_is_not_said_to_have_lost(self):
+        self.assertEqual(
+            self.lines(self.request(Method.REQUEST_VOTE, 10),
+                       self.vote(2, 30)),
+            ["node 1  asks for votes in term 1, and sends no heartbeat in it"])
