@@ -35,6 +35,9 @@ class Promises:
         self._log: Dict[int, Entry] = {}
         self._unpromised: List[Entry] = []
         self._term = 0
+        # The node may still hold these, and would then not write them again.
+        self._before_snapshot: Dict[Tuple[int, int], Wanted] = {}
+        self._led_since_us = _terms_led(run, node)
         replies = {(frame.stream, frame.call_id): frame for frame in run.frames
                    if frame.type == "REPLY" and frame.frm == node
                    and frame.time_us <= until_us}
@@ -90,8 +93,8 @@ class Promises:
             if held and held.term != term:
                 self._truncate(index)
             if index not in self._log:
-                command = Wanted(data, request.delivered_us[0])
-                self.commands.append(command)
+                command = self._command(index, term, data,
+                                        request.delivered_us[0])
                 self._log[index] = Entry(index, term, command, args["term"])
                 self._unpromised.append(self._log[index])
             self._log[index].is_accepted |= bool(result.get("success"))
@@ -101,6 +104,16 @@ class Promises:
         if reply and result.get("success"):
             self._acknowledge(result["match_index"], args["term"],
                               reply.time_us)
+
+    def _command(self, index: int, term: int, data: bytes, arrived_us: int
+                 ) -> Wanted:
+        """The node may have had an entry before this request brought it."""
+        command = self._before_snapshot.get((index, term))
+        if command is None or command.data != data:
+            since_us = self._led_since_us.get(term, arrived_us)
+            command = Wanted(data, min(since_us, arrived_us))
+            self.commands.append(command)
+        return command
 
     def _acknowledge(self, match_index: int, leader_term: int,
                      time_us: int) -> None:
@@ -116,11 +129,32 @@ class Promises:
         args, _ = _head_of(request, Method.INSTALL_SNAPSHOT.request)
         last = self._log.get(args["last_included_index"])
         if last is None or last.term != args["last_included_term"]:
+            for entry in self._log.values():
+                self._before_snapshot[entry.index, entry.term] = entry.command
             self._log.clear()
 
     def _truncate(self, first_index: int) -> None:
         self._log = {index: entry for index, entry in self._log.items()
                      if index < first_index}
+
+
+def _terms_led(run: FailedRun, node: int) -> Dict[int, int]:
+    """For each term that the node led, the time of its first request."""
+    first_us: Dict[int, int] = {}
+    led = set()
+    for frame in run.frames:
+        if frame.type != "REQUEST" or frame.frm != node or frame.method \
+                not in (Method.REQUEST_VOTE, Method.APPEND_ENTRIES):
+            continue
+        try:
+            # Both requests begin with the term.
+            args, _ = _head_of(frame, Method.REQUEST_VOTE.request[:2])
+        except BadBytes:
+            continue
+        first_us.setdefault(args["term"], frame.time_us)
+        if frame.method == Method.APPEND_ENTRIES:
+            led.add(args["term"])
+    return {term: first_us[term] for term in led}
 
 
 def _head_of(request: Frame, fields: Any) -> Tuple[Mapping[str, int], Reader]:
