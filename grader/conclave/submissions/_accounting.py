@@ -81,8 +81,9 @@ class _Accounting:
             entries += [Entry(path, lab=lab) for path
                         in map(taken.path, taken.files) if path not in named]
         # A log tells the readers of a result file that the build failed.
-        is_sound = self._left_out and not self._salvage.forbidden_calls and \
-            not any(entry.is_needed for entry in entries)
+        is_sound = self._left_out and not (
+            self._lacking or self._salvage.forbidden_calls
+            or any(entry.is_needed for entry in entries))
         return Account(tuple(entries),
                        "" if is_sound else self._cleaned(self._salvage.log))
 
