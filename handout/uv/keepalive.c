@@ -124,6 +124,9 @@ static void close_silent(struct stream *stream)
         trace_say("host", "node %d at %s does not answer; dialling again",
                   peer->node->id, peer->node->dial);
     }
+    /* The peer may have moved, while its old address still accepts. */
+    if (stream->is_dialled && !stream->is_proven)
+        dial_forget_address(peer);
     conn_close(stream->conn);
     stream_on_down(stream->conn);
 }

@@ -58,6 +58,9 @@ void dial_begin(struct stream *stream);
 /* dial.c: a stream is over; does that count as a failed dial? */
 void dial_judge(const struct stream *stream);
 
+/* dial.c: the next dial looks the name up again, and takes its next address. */
+void dial_forget_address(struct peer *peer);
+
 /* dial.c: the result of a peer's lookup. */
 lookup_done_fn dial_on_found;
 

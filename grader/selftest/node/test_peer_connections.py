@@ -5,6 +5,7 @@ import contextlib
 import os
 import pathlib
 import random
+import select
 import socket
 import struct
 import subprocess
@@ -25,6 +26,7 @@ CALM = "election_min_ms 3000000\nelection_max_ms 3000001"
 BRISK = "heartbeat_ms 10\nrpc_timeout_ms 9\nelection_min_ms 30\n" \
         "election_max_ms 40"
 # The name "silent.test" is never answered, and "live.test" is this machine.
+# "moving.test" has another address of this machine after its first lookup.
 RESOLVER = """#define _GNU_SOURCE
 #include <dlfcn.h>
 #include <netdb.h>
@@ -38,6 +40,9 @@ int getaddrinfo(const char *name, const char *port,
         pause();
     if (name && strcmp(name, "live.test") == 0)
         name = "127.0.0.1";
+    static int lookups;
+    if (name && strcmp(name, "moving.test") == 0)
+        name = lookups++ == 0 ? "127.0.0.1" : "127.0.0.2";
     return real(name, port, hints, found);
 }
 """
@@ -178,13 +183,13 @@ class Keepalive(WithNode):
 
 
 class Lookups(WithNode):
-    def start_with_silent_names(self, last_host):
+    def start_with_silent_names(self, last_host, settings=BRISK):
         (self.top / "resolver.c").write_text(RESOLVER)
         library = self.top / "resolver.so"
         subprocess.run([*os.environ.get("CC", "cc").split(), "-shared",
                         "-fPIC", self.top / "resolver.c", "-o", library,
                         "-ldl"], check=True)
-        return self.start(BRISK, ["silent.test"] * 3 + [last_host],
+        return self.start(settings, ["silent.test"] * 3 + [last_host],
                           ("env", f"LD_PRELOAD={library}"))
 
     def test_a_numeric_address_waits_for_no_lookup(self):
@@ -194,6 +199,16 @@ class Lookups(WithNode):
         self.accept(self.start_with_silent_names("live.test"))
         self.nodes.processes[1].terminate()
         self.assertEqual(self.nodes.processes[1].wait(LIMIT_S), 0)
+
+    def test_a_name_is_looked_up_again_if_its_address_stays_silent(self):
+        """The stream outlives DIAL_PROVEN_MS, so its dial has not failed."""
+        old = self.start_with_silent_names("moving.test",
+                                           f"keepalive_ms 400\n{BRISK}")
+        new = self.stack.enter_context(
+            socket.create_server(("127.0.0.2", old.getsockname()[1])))
+        self.accept(old)
+        ready, _, _ = select.select([old, new], [], [], LIMIT_S)
+        self.assertEqual(ready, [new])
 
 
 class Store(unittest.TestCase):
