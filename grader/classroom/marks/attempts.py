@@ -219,7 +219,7 @@ class Attempts:
         rows: List[Graded] = []
         warnings = list(self._zone_warnings)
         for team in self._teams:
-            sharers: Dict[Tuple[Attempt, bool, str], List[Graded]] = {}
+            sharers: Dict[Tuple[object, ...], List[Graded]] = {}
             for member in team.members:
                 choice = self._selection.choices.get(member.student)
                 if choice is None:
@@ -227,7 +227,8 @@ class Attempts:
                         **member.meta, "team": team.members[0].student}))
                     continue
                 winner = choice.winner
-                key = winner.attempt, winner.is_listed, choice.reason
+                key = (winner.attempt, winner.is_listed, choice.reason,
+                       choice.missing)
                 sharers.setdefault(key, []).append(member)
             for members in sharers.values():
                 choice = self._selection.choices[members[0].student]

@@ -130,6 +130,18 @@ class _Matcher:
         self._has_canvas_ids = roster.kind == PLAIN and any(
             self._index.by_id(number_of(one)) for one in graded
             if platform_of(one) == CANVAS)
+        self._has_own_numbers = self._is_own_worksheet(graded)
+
+    def _is_own_worksheet(self, graded: Sequence[Graded]) -> bool:
+        """Whether Moodle's numbers mean the same here as in the download. A
+        group's number is no participant's."""
+        if self._roster.kind != MOODLE or any(
+                person.group for person in self._roster.people):
+            return False
+        return any(
+            self._numbers.get(number_of(row), set())
+            & self._index.by_name(bare_name(row)) for row in graded
+            if platform_of(row) == MOODLE and row.meta.get("submission"))
 
     def members(self, one: Graded) -> Set[int]:
         """The members, if this is the submission of a Moodle group. Its number
@@ -150,6 +162,9 @@ class _Matcher:
         platform, number = platform_of(one), number_of(one)
         if platform == self._roster.kind == CANVAS and number:
             return self._numbers.get(number, set()), True
+        if platform == MOODLE and self._has_own_numbers and \
+                one.meta.get("submission") and number in self._numbers:
+            return self._numbers[number], True
         named = {at for name in names_of(one)
                  for at in self._index.by_name(name)}
         by_id = [found

@@ -153,6 +153,13 @@ class Downloads(IntakeClass):
             self.code(f"d/s{at}_{at}_assignsubmission_file/a.c", 10)
         return self.do("d --lab rpc --moodle w.csv", None)
 
+    def test_a_newer_worksheet_may_have_another_name(self):
+        self.moodle(*[("Submitted", "01 9:00")] * 2)
+        text = pathlib.Path("w.csv").read_text()
+        self.write("w.csv", text.replace(",s1,", ",Ann Oak,"))
+        self.do("--report rpc-results --moodle w.csv")
+        self.assertEqual(self.finals(), ["10", "10"])
+
     def test_moodles_status_reveals_another_time_zone(self):
         statuses = ("Submitted - - ", "Submitted - 22 hours late",
                     "Abgegeben - 3 Stunden später", "Nộp - Muộn 1 giờ")

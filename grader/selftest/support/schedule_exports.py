@@ -46,6 +46,10 @@ def canvas(term, top, uploads):
         flag = "LATE_" if upload.hours > 0 else ""
         label = term.label(name).lower().replace(" ", "_")
         put(top / f"{label}_{flag}{term.number(name)}_{upload.id}_a.c", upload)
+    top.with_suffix(".csv").write_text(
+        "Student,ID,SIS Login ID,Section\n" + "".join(
+            f"{term.label(name)},{term.number(name)},{name}@x.edu,A\n"
+            for name in term.students))
     late = [upload for upload in last.values() if upload.hours > 0]
     return times_table(late) if late else None
 

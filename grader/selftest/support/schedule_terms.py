@@ -32,7 +32,8 @@ ENDINGS = ("", " Walnut", " Oak", " 2")
 QUIZ, CLOSED_AFTER_DAYS = 5, 3
 # The warnings that say that a grade depends on what the downloads show
 DOUBTS = re.compile("earlier work may exist|files are missing|earlier download"
-                    "|keep their first time|time is unknown")
+                    "|keep their first time|time is unknown"
+                    "|graded files are from")
 
 
 class Upload(NamedTuple):
@@ -199,6 +200,8 @@ class ScheduleTerm:
     def grade(self, results, download, options=""):
         top, table = download
         self.write_course()
+        if top.with_suffix(".csv").exists():  # the gradebook of that moment
+            options += f" --roster {top}.csv"
         if table:
             path = self.test.write(f"{results}.csv", table)
             options += f" --roster {path}"
