@@ -19,6 +19,7 @@ BUGS, VARIANTS = (30, 6) if IS_FULL else (12, 2)
 GUARDS = {
     "_durations.py": ["overdue-in-32-bits"],
     "_handover.py": ["late-success-counted"],
+    "_harm.py": ["frozen-reads"],
     "_load.py": ["own-sync-counts-only-when-idle"],
     "_outages.py": ["proposal-stops-waiting", "pauses-after-full-disk"],
 }

@@ -6,6 +6,7 @@ Whether the bugs are caught, and the designs acquitted, is for
 `grader/grade --bug all` to say.
 """
 
+import dataclasses
 import argparse
 import pathlib
 import tempfile
@@ -45,6 +46,12 @@ class Counting(unittest.TestCase):
         return bugs.Catch(self.bug, [[
             self.result("rpc/one", one), self.result("rpc/two", "failed")]
             for one in statuses])
+
+    def test_prices_are_compared_per_100_points_of_the_lab(self):
+        catch = self.catch("failed")
+        catch.bug, catch.cost = dataclasses.replace(self.bug, harm="unsafe"), 9
+        lines = kill_table.closing([catch, catch], [], {self.bug.stage: 50})
+        self.assertIn("Prices, unsafe: median 18,", " ".join(lines))
 
     def test_the_first_test_decides(self):
         self.assertTrue(self.catch("failed").always)
