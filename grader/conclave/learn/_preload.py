@@ -7,12 +7,11 @@ import gc
 import os
 import pathlib
 import sys
-from typing import Dict, List
+from typing import Dict, Iterator, List
 
 from basics import lab_names, strays
 
 from ..command import watch
-from ..common.failure import GraderError
 from ..course import discover, inputs, kit, tasks
 
 _PACKAGES = ("conclave.", "conclave_lab_")
@@ -25,28 +24,38 @@ class Preloaded:
     def __init__(self, root: pathlib.Path):
         self._root = root
         self._directories: List[pathlib.Path] = []
+        self._has_failed = False
         self._states = self._read_states()
 
     def load(self, folder: str) -> None:
-        """Leaves it to the grade to report a lab that does not load."""
-        labs = self._root / "labs"
-        with contextlib.suppress(GraderError, OSError):
-            stages = discover.stages_of(labs, folder)
-            self._directories = [
-                labs / other for other in lab_names.folders_in(labs)
-                if lab_names.name_of(other) in stages]
-            self._states = self._read_states()
-            discover._preload(labs, lab_names.name_of(folder))
-            for directory in self._directories:
-                tasks.of_lab(directory)
-            # Without this archive, a save would change the originals.
-            if (self._root / kit.ORIGINALS).is_file():
-                kit.originals(self._root)
-            strays.find(self._root)  # only for its cache of names
+        """Leaves it to a new process to report a lab that does not load."""
+        try:
+            with _output_on_stderr():
+                self._load(folder)
+        except Exception:  # An update may be replacing the files.
+            self._has_failed = True
         gc.freeze()
 
+    def _load(self, folder: str) -> None:
+        labs = self._root / "labs"
+        stages = discover.stages_of(labs, folder)
+        self._directories = [
+            labs / other for other in lab_names.folders_in(labs)
+            if lab_names.name_of(other) in stages]
+        self._states = self._read_states()
+        discover._preload(labs, lab_names.name_of(folder))
+        for directory in self._directories:
+            tasks.of_lab(directory)
+        # Without this archive, a save would change the originals.
+        if (self._root / kit.ORIGINALS).is_file():
+            kit.originals(self._root)
+        strays.find(self._root)  # only for its cache of names
+
     def is_outdated(self) -> bool:
-        """Whether a file has changed since this process read it."""
+        """Whether a file has changed since this process read it, or may
+        have been read only in part."""
+        if self._has_failed:
+            return True
         try:
             for name, module in sys.modules.items():
                 file = name.startswith(_PACKAGES) and module.__file__
@@ -68,3 +77,15 @@ class Preloaded:
                 paths += [pathlib.Path(parent, name) for name in names
                           if not is_top or name.endswith(_LAB_FILES)]
         return {path: watch._state_of(path) for path in paths}
+
+
+@contextlib.contextmanager
+def _output_on_stderr() -> Iterator[None]:
+    """What a test file prints must not get among the worker's messages."""
+    messages = os.dup(1)
+    os.dup2(2, 1)
+    try:
+        yield
+    finally:
+        os.dup2(messages, 1)
+        os.close(messages)

@@ -9,7 +9,8 @@ import signal
 import unittest
 from unittest import mock
 
-from conclave.learn import _loops, check, scheduler
+from conclave import cli
+from conclave.learn import _loops, _preload, check, scheduler
 from conclave.learn.session import EXPLAIN, Job
 from conclave.processes import reaper
 from learner import IDLE, Screen, Workspace
@@ -61,6 +62,17 @@ class Notices(unittest.TestCase):
 
 
 class Spares(unittest.TestCase):
+    def test_a_worker_whose_lab_did_not_load_starts_again(self):
+        preloaded = _preload.Preloaded(cli.ROOT)
+        with mock.patch.object(_preload.discover, "stages_of",
+                               side_effect=EOFError), \
+                mock.patch.object(_preload.gc, "freeze"):
+            preloaded.load(LAB)
+        with mock.patch.object(_preload, "_PACKAGES", ()), \
+                mock.patch.object(_preload.inputs, "is_current"):
+            self.assertTrue(preloaded.is_outdated())
+            self.assertFalse(_preload.Preloaded(cli.ROOT).is_outdated())
+
     def test_an_editor_that_saves_twice_finds_two_loaded_workers(self):
         made = []
 
@@ -158,7 +170,18 @@ class Saves(unittest.TestCase):
                     lambda: self.append(name, text))
                 path.write_text(old)
                 self.assertIn(shown, "\n".join(outcome.problem))
-                self.assertTrue(restarted or "voter" in name)
+                # These two errors end the new process before the marker.
+                if not name.endswith(("voter.py", "tasks.ini")):
+                    self.assertTrue(restarted)
+
+    def test_what_a_lab_prints_while_it_loads_is_no_message(self):
+        marker = str(self.work.home / "loaded")
+        self.append(f"labs/{LAB}/tests/__init__.py",
+                    "\nprint('loading', flush=True)\n"
+                    f"with open({marker!r}, 'a') as f: f.write('x')\n")
+        outcome, restarted = self.outcome_after(lambda: None)
+        self.assertEqual((outcome.passed["election/3"], restarted),
+                         (True, False))
 
     def test_a_loop_is_shown_before_its_verdict_and_ends_with_a_save(self):
         screen = Screen(self, self.work, ("make", "learn", "TASK=election/3"))
