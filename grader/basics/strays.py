@@ -116,7 +116,10 @@ def _collides(path: str, original: str) -> bool:
         return _c_copies.is_unusable(path, original)
     if path.endswith(".py"):
         tests = set(_TEST.findall(_text(path)))
-        return bool(tests.intersection(_TEST.findall(_text(original))))
+        shared = tests.intersection(_TEST.findall(_text(original)))
+        # The loader judges a student's file that also has tests of its own.
+        is_own = f"/{OWN_TESTS}/" in path
+        return bool(shared) and (shared == tests or not is_own)
     return any(parent.endswith("/labs") or name.endswith(_COLLIDE_BY_NAME)
                or _collides(f"{path}/{name}", f"{original}/{name}")
                for name in set(_listing(path)) & set(_listing(original)))

@@ -90,6 +90,24 @@ class TestFiles(Scratch):
         with self.assertRaisesRegex(own_tests.BadOwnTest, "b.py"):
             own_tests.add(self.top, courses, loaders)
 
+    def test_only_the_loader_refuses_a_students_file_with_a_new_test(self):
+        courses = discover.load_all(self.top / "labs")
+        mine = self.top / "my-tests" / "2-election"
+        mine.mkdir(parents=True)
+        text = MINE.replace("from .", "# ").replace("BRISK)", "{})")
+        disabled = f"'''\n{text.replace('our_own', 'example')}'''\n"
+        second = text.replace("our_own", "second")
+        (mine / "a.py").write_text(disabled + text)
+        (mine / "a2.py").write_text(disabled + second)
+        (mine / "a 3.py").write_text(text + text.replace("our_own", "third"))
+        *_, course = own_tests.add(self.top, courses,
+                                   {".py": own_tests.load_python})
+        self.assertEqual([test.name for test in course.tests
+                          if test.part == own_tests.PART],
+                         ["our_own", "second"])
+        note, = _kit_account.copies(self.top).notes()
+        self.assertIn("a 3.py was left out", note)
+
     def test_the_file_may_be_named_in_todays_list_and_be_in_either_place(self):
         with open(self.lab / "tests" / "__init__.py", "a") as file:
             file.write(APPENDED)
