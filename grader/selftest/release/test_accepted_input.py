@@ -34,6 +34,8 @@ Correction = collections.namedtuple("Correction", "trait first last")
 CORRECTIONS = (
     Correction("deductions", "1.0", "1.13"),  # They had no effect.
     Correction("a student named Max", "1.0", "1.13"),  # a row of maxima
+    Correction("maxima with an id", "1.14", "1.14"),  # a student named Max
+    Correction("own tests in 'Copy of'", "1.13", "1.13"),  # They never ran.
     # These counted twice: a column "Score (16)" with a row of maxima, and a
     # course's test that is named like a step's check.
     Correction("a score with two maxima", "1.0", "1.14"),

@@ -93,6 +93,8 @@ def points(rng, kit):
         rows.append([person[0], person[id_at],
                      *(cells[at] for _, cells, _ in columns)])
     filler = rng.choice(("", "", "-", "n/a", "points", "0"))
+    if label == "Max" and filler not in ("", "-"):
+        traits.add("maxima with an id")
     if label:
         rows.insert(rng.choice((1, len(rows))),
                     [label, filler, *(most for _, _, most in columns)])

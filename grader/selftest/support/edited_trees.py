@@ -178,4 +178,6 @@ class TestFiles:
         traits = set()
         if (lab, names[0]) in self._names[kit.number]:
             traits.add("a name that the kit has too")
+        if f"my-tests/{folder}/Copy of mine.py" in files:
+            traits.add("own tests in 'Copy of'")
         return Input(files, ["conclave.cli", lab, "--list"], listed, traits)
