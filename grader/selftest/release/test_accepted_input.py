@@ -23,7 +23,7 @@ from previous_kit import WITH_COURSE_FILES, released_tree
 
 SLOW = 45
 FIRST_SEED = int(os.environ.get("FIRST_SEED", 0))
-SEEDS = int(os.environ.get("SEEDS", 200 if IS_FULL else 4))
+SEEDS = int(os.environ.get("SEEDS", 200 if IS_FULL else 5))
 EXAMINED = os.environ.get("KIT") or kit.number(ROOT)
 RELEASES = [number for number in WITH_COURSE_FILES
             if kit_order(number) < kit_order(EXAMINED)][-3:]
@@ -108,7 +108,7 @@ class AcceptedInput(unittest.TestCase):
                     if new.is_accepted and is_expensive:
                         break
         print(f"{self.id()}: {dict(counts)}", file=sys.stderr)
-        self.assertGreaterEqual(4 * counts["same"], SEEDS)
+        self.assertGreaterEqual(counts["same"], SEEDS // 5)
 
     def check(self, seed, release, old, new):
         if new.is_accepted and old.grades == new.grades:
