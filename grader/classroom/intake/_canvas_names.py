@@ -1,6 +1,8 @@
 """Reads the names of the files in Canvas's download.
 
-    NAME_[LATE_]USER_FILE_lab3.zip      NAME_[LATE_]USER_text.html
+    NAME_[LATE_]USER_FILE_lab3.zip
+
+In the name of a text entry's page, `text` follows USER.
 
 NAME is a student's or a group's, and is missing with anonymous grading. It may
 end with a number, and the student's name for the file may start with one, so

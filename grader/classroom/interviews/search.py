@@ -28,7 +28,7 @@ from conclave.course.results import TestResult
 from conclave.course.spec import EXPLORATION, SIM
 from conclave.course.tasks import Task
 from conclave.engine import workers
-from conclave.engine.grading import Grading
+from conclave.engine._build import Build
 from conclave.engine.order import Order
 from conclave.engine.trial import Trial
 from conclave.processes import reaper
@@ -141,20 +141,20 @@ class _Lab:
                  run: pathlib.Path):
         run.mkdir()
         self.lab, self.stack = order.courses[0].lab, str(order.stack)
-        self.grading = Grading(order, Report(io.StringIO()), run)
+        self.build = Build(order, Report(io.StringIO()), run)
         self.folder = order.folder / self.lab.folder
-        self.sources = sources = self.grading.submission.files(self.lab)
+        self.sources = sources = self.build.submission.files(self.lab)
         shutil.rmtree(self.folder)  # keep only the files that are compiled
         self.folder.mkdir()
         self._restore()
-        self.grading.build()
+        self.build.build_labs()
         written = {name: mutants.text_of(source)
                    for name, source in sources.items()}
         given = starter_code(self.lab.folder)
         self.code = Code(sources, given)
         self.files = self.code.files
         self.author = Author(written)
-        self.trials = {one.name: one for one in self.grading.trials}
+        self.trials = {one.name: one for one in self.build.trials}
         later_ids = {step.id for step in later}
         self.later_code = {code for step in later for code in step.new_code}
         self.witnesses = [one for one in witnesses()
@@ -164,7 +164,7 @@ class _Lab:
         # Each build replaces the trials' node, so a witness gets a copy.
         self.unchanged = [dataclasses.replace(
             one, guests=(), binary=shutil.copy2(one.binary, run / "own.so"))
-            for one in self.grading.trials[:1]]
+            for one in self.build.trials[:1]]
         # Every rule gets its first try before any rule gets a second.
         by_rule: Dict[str, List[mutants.Mutant]] = {}
         for mutant in candidates(self.files, given, random.Random(seed)):
@@ -230,14 +230,14 @@ class _Lab:
 
     def _build(self, name: str, text: str) -> Optional[pathlib.Path]:
         """Replaces the trials' node, if the changed file compiles."""
-        grading, builder = self.grading, self.grading.builder
+        build, builder = self.build, self.build.builder
         self._restore()
         (self.folder / name).write_bytes(text.encode())
-        grading.trials[0].binary.unlink(missing_ok=True)
+        build.trials[0].binary.unlink(missing_ok=True)
         salvage, notes = builder.salvage, builder.account().notes()
         builder.salvage = copy.deepcopy(salvage)  # It remembers failed files.
         try:
-            node = builder.node(self.lab, grading.labs, grading.submission,
+            node = builder.node(self.lab, build.labs, build.submission,
                                 self.stack, [SIM])[SIM]
             return node if builder.account().notes() == notes else None
         except NotBuilt:

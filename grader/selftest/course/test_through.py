@@ -294,7 +294,8 @@ class OtherKeys(unittest.TestCase):
                      if f"replication/{test.name}" in known)
         pinned = OlderTests(ROOT, "1.12")
         self.assertEqual(pinned.asked(course.lab, [check]), [])
-        with mock.patch.object(step_points.Change.STEP_POINTS, "first_kit", "1.12"):
+        change = step_points.Change.STEP_POINTS
+        with mock.patch.object(change, "first_kit", "1.12"):
             kept, = pinned.asked(course.lab, [check])
         self.assertEqual(kept.points, 1)
 

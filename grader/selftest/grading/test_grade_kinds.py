@@ -42,7 +42,7 @@ TURNED_OFF = {
 
 OFFICIAL = "--official --secret SECRET"
 CONTEXTS = ("rpc", "rpc/1a", "rpc -x", "rpc --json FILE", f"rpc {OFFICIAL}",
-            "--replay rpc/echo:1", "rpc --processes")
+            "--replay rpc/echo:1", "rpc --processes", "election --node true")
 # Each option that takes a value: its default in a command line, if it has one.
 DEFAULTS = {
     "--submission": lambda args: ROOT / "labs",

@@ -1,7 +1,7 @@
 """Scripts can import every public name that the grader's modules had in the
 last two releases, and their classes keep their fields and methods. A name that
-has no equivalent any more is listed in solution/released/README.md. The last release's
-functions and methods still accept the same arguments."""
+has no equivalent any more is listed in solution/released/README.md. The last
+release's functions and methods still accept the same arguments."""
 
 import ast
 import importlib
