@@ -25,13 +25,13 @@ def _is_record(value: Any) -> bool:
 
 
 def _parameters(owner: Any) -> List[str]:
-    bases = list(filter(dataclasses.is_dataclass, owner.__bases__))
+    bases = list(filter(dataclasses.is_dataclass, owner.__mro__[1:]))
     positional, keywords = [], []
     for parameter in inspect.signature(owner).parameters.values():
         is_optional = parameter.default is not parameter.empty
         word = parameter.name + ("=" if is_optional else "")
-        moves = bases and not any(parameter.name in base.__dataclass_fields__
-                                  for base in bases)
+        moves = not all(parameter.name in base.__dataclass_fields__
+                        for base in bases)
         if parameter.kind == parameter.POSITIONAL_OR_KEYWORD and not moves:
             positional.append(word)
         elif parameter.kind != parameter.VAR_KEYWORD:
