@@ -6,8 +6,8 @@ Whether the bugs are caught, and the designs acquitted, is for
 `grader/grade --bug all` to say.
 """
 
-import dataclasses
 import argparse
+import dataclasses
 import pathlib
 import tempfile
 import unittest

@@ -188,8 +188,7 @@ async def waits_for_locks(c: Cluster) -> None:
     task = transacting(c, 4, *(["INCR", key] for key in keys))
     await c.sleep(6000)
     c.check(not task.done(), expected="EXEC waits for the lock",
-            observed=f"it returned {task.done() and task.result()!r}",
-            violates=_harm.if_answered(task))
+            observed=f"it returned {task.done() and task.result()!r}")
     later = sent(c, 4, PREPARE, SPREAD[2])[len(earlier):]
     stamps = {step.stamp for step in later}
     c.check(len(stamps) == 1, expected="the waiting transaction keeps its ID",
