@@ -110,9 +110,8 @@ def _original_lab(labs: str, name: str) -> str:
 
 
 def _collides(path: str, original: str) -> bool:
-    parent = os.path.dirname(path)
     if path.endswith((".c", ".S")):
-        from basics import _c_copies  # It is rarely needed, and slow to load.
+        from . import _c_copies  # It is rarely needed, and slow to load.
         return _c_copies.is_unusable(path, original)
     if path.endswith(".py"):
         tests = set(_TEST.findall(_text(path)))
@@ -120,7 +119,8 @@ def _collides(path: str, original: str) -> bool:
         # The loader judges a student's file that also has tests of its own.
         is_own = f"/{OWN_TESTS}/" in path
         return bool(shared) and (shared == tests or not is_own)
-    return any(parent.endswith("/labs") or name.endswith(_COLLIDE_BY_NAME)
+    is_lab = os.path.dirname(path).endswith("/labs")
+    return any(name.endswith(_COLLIDE_BY_NAME) or is_lab and name[-2:] == ".c"
                or _collides(f"{path}/{name}", f"{original}/{name}")
                for name in set(_listing(path)) & set(_listing(original)))
 
@@ -151,5 +151,6 @@ def _text(path: str) -> str:
 
 
 if __name__ == "__main__":
-    sys.path.append("grader")
-    print(for_make(find(pathlib.Path())))
+    sys.path.append("grader")  # The import of _c_copies needs the package.
+    in_package = __import__("basics.strays").strays
+    print(for_make(in_package.find(pathlib.Path())))
