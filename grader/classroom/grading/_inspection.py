@@ -15,7 +15,7 @@ from ..intake.attempt import FILES, SAVED, TAG
 from ..intake.content import AS_HANDED_OUT
 from ..intake.digests import MAX_ATTEMPTS
 from ..intake.entries import Entry
-from ..intake.unpack import Refused
+from ..intake.unpack import Refused, fingerprint
 from ..results import _inspections, history, store
 
 
@@ -30,9 +30,21 @@ def inspect(results: pathlib.Path, entries: Sequence[Entry],
         attempts = _attempts(results, entry, uploads[entry.student],
                              records.get(entry.student, ()))
         for key, attempt in attempts.items():
-            if key not in has_code and not download.damage(entry):
-                has_code[key] = _has_code(attempt, wanted, results, key)
+            version = _version(attempt, key)
+            if version not in has_code and not download.damage(entry):
+                has_code[version] = _has_code(attempt, wanted, results, key)
+            if version in has_code:
+                has_code[key] = has_code[version]
     _inspections.write(results, settings, has_code)
+
+
+def _version(entry: Entry, key: str) -> str:
+    """A key that follows from the content. That of an earlier upload has only
+    its files' names, and the staff may replace those files."""
+    if not entry.attempt or entry.attempt.kind != FILES:
+        return key
+    paths = map(entry.paths[0].with_name, entry.attempt.id.split("/"))
+    return key + "/" + fingerprint(Entry("", tuple(paths)))
 
 
 def _attempts(results: pathlib.Path, entry: Entry, upload: str,

@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import unittest
+import zipfile
 from unittest import mock
 
 from classroom.grading import one
@@ -84,6 +85,15 @@ class WithoutCode(Uploads):
         self.upload(self.PLATFORMS["blackboard"], 1, "a.c", "int score = 8;")
         self.assertEqual(self.finals(), ["8"])
         self.assertFalse(os.path.exists("rpc-results/answers"))
+
+    def test_an_earlier_upload_is_inspected_again_if_it_is_replaced(self):
+        self.put_file("d/L_ann_attempt_2026-09-02-09-00-00_answers.md", "A")
+        for name, final in ("a.txt", "0"), ("a.c", "8"):
+            with zipfile.ZipFile("d/L_ann_attempt_2026-09-01-09-00-00_a.zip",
+                                 "w") as archive:
+                archive.writestr(name, f"int score = {final};")
+            self.do("d --lab rpc", 1)
+            self.assertEqual(self.finals(), [final])
 
     def test_an_override_selects_each_attempt_that_its_error_lists(self):
         def select(value):
