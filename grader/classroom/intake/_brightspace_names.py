@@ -35,8 +35,10 @@ class Reading(NamedTuple):
     problem: str             # why it cannot be read
 
 
-def is_named(name: str) -> bool:
-    return bool(_NAME.fullmatch(name))
+def user_of(name: str) -> str:
+    """The user's id; "" if the name is not one of Brightspace's."""
+    match = _NAME.fullmatch(name)
+    return match["user"] if match else ""
 
 
 def read(path: pathlib.Path) -> Optional[Reading]:

@@ -15,11 +15,12 @@ import pathlib
 from typing import (Any, Callable, Dict, Iterator, List, Mapping, NamedTuple,
                     Sequence, Set, Tuple)
 
+from ..intake import _brightspace_names
 from ..intake.entries import Entry, plain
 from ..intake.platforms import Said
 from ..results import pending, store
 from .identity import id_key, platform_of
-from .people import CANVAS
+from .people import BRIGHTSPACE, CANVAS
 
 Facts = Mapping[str, Any]
 Key = Tuple[str, str]  # a kind of id, and the id
@@ -46,10 +47,18 @@ def _students_of(name: str, facts: Facts) -> Iterator[_Student]:
                          else "file", str(facts["serial"])))
         if platform and number:  # Kits up to 1.14 misread some of these names.
             keys.append(("file names", str(facts.get("submission"))))
+        if not number:
+            keys += _in_brightspace(str(facts.get("submission")))
         if own.get("name") and not platform:
             keys.append(("name" if number else "only name", own["name"]))
         yield _Student(student, tuple(own.get("labels") or [student]),
                        tuple(keys))
+
+
+def _in_brightspace(file_name: str) -> List[Key]:
+    """Kits up to 1.14 took each of Brightspace's names for a student's own."""
+    user = _brightspace_names.user_of(file_name)
+    return [(f"{BRIGHTSPACE} id", id_key(user))] if user else []
 
 
 # A file's id or a name identifies a student only if one side has no real id.

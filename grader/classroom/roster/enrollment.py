@@ -12,7 +12,6 @@ from __future__ import annotations
 import collections
 import dataclasses
 import pathlib
-import re
 from typing import Any, Container, Dict, List, Sequence, Set, Tuple
 
 from ..common.notice import notice
@@ -45,10 +44,7 @@ class Kept:
 
 
 def is_student(person: Person) -> bool:
-    """Canvas translates its test student's name, but the login is a digest."""
-    login = person.id_columns.get("SIS Login ID", "")
-    return person.name != _TEST_STUDENT and \
-        not re.fullmatch("[0-9a-f]{40}", login)
+    return person.name != _TEST_STUDENT and not person.is_test_student
 
 
 def _flag_test_students(rows: Sequence[Graded], numbers: Container[str]

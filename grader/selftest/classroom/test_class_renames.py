@@ -7,7 +7,7 @@ import re
 import zipfile
 from unittest import mock
 
-from classroom.intake import _canvas_names
+from classroom.intake import _canvas_names, platforms
 from classroom.roster._renames import KnownStudents
 from intake_class import COURSE, IntakeClass
 
@@ -59,6 +59,35 @@ class Renames(IntakeClass):
         self.assertEqual(sorted(os.listdir("rpc-results/students")),
                          ["Abe-2", "Ann-2"])
         self.assertEqual(self.rows(), {"Ann": "5", "Abe": "9"})
+
+    def test_a_placeholder_for_all_addresses_joins_nobody(self):
+        self.gradescope("d", 1, 5, ("Ann", "1", "hidden@x.edu"))
+        self.gradescope("d", 2, 10, ("Bob", "2", "hidden@x.edu"))
+        for _ in range(2):
+            self.do("d --lab rpc")
+            self.assertEqual(self.rows(), {"Ann": "5", "Bob": "9"})
+
+    def test_students_may_have_digests_for_logins(self):
+        self.write("book.csv", GRADEBOOK + (
+            f'"Alder, Ann",101,{"a1" * 20},A,\n'
+            f'"Birch, Bob",102,{"b2" * 20},A,\n'))
+        for name in "alderann_101_7001", "birchbob_102_7002":
+            self.code(f"d/{name}_a.c", 7)
+        self.do("d --lab rpc --canvas book.csv --column Lab")
+        self.assertEqual(self.finals(), ["7", "7"])
+
+    def test_older_results_of_brightspace_keep_their_students(self):
+        """Kit 1.14 took each directory for a student without an id."""
+        self.code("d/7-5 - Ann Alder - Oct 1, 2026 1022 AM/a.c", 4)
+        self.code("d/8-5 - Bob Birch - Oct 1, 2026 1022 AM/a.c", 5)
+        self.code("d/8-5 - Bob Birch - Oct 1, 2026 1130 PM/a.c", 9)
+        with mock.patch.object(platforms, "_brightspace", lambda _: None):
+            self.do("d --lab rpc", 1)
+        self.do("--report rpc-results", 1)
+        self.assertEqual(self.finals(), ["4", "5", "9"])
+        self.do("d --lab rpc", None)
+        self.do("--report rpc-results")
+        self.assertEqual(self.rows(), {"Ann Alder": "4", "Bob Birch": "9"})
 
     def test_results_that_a_rename_has_split_are_joined(self):
         """The earlier work counts, because the later is too late."""
