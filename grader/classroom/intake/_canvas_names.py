@@ -59,14 +59,16 @@ def read(path: pathlib.Path, users: Container[str] = ()) -> Optional[Reading]:
     """The likeliest reading. `users` are ids that are known to exist."""
     found = readings(path.name)
     found = [each for each in found if each.user in users] or found
-    found = [each for each in found if each.name] or found
     if len(found) < 2:
         return found[0] if found else None
     usual = _usual_upload(path.parent)
     if usual:
         return min(found, key=lambda each: abs(math.log(each.upload / usual))
                    if each.upload else _USUAL_DISTANCE)
-    first, second = found[:2]
+    first, *others = [each for each in found if each.name]
+    if not others:
+        return first
+    second = others[0]
     is_group = int(first.user) <= _MOST_GROUPS and \
         not 0 < second.upload < first.upload
     return second if is_group else first
@@ -77,7 +79,7 @@ def _usual_upload(folder: pathlib.Path) -> int:
     """The median file id among the names with one reading; 0 if none."""
     ids = []
     for name in os.listdir(folder) if folder.is_dir() else ():
-        found = [each for each in readings(name) if each.name]
+        found = readings(name)
         if len(found) == 1 and found[0].upload:
             ids.append(found[0].upload)
     return statistics.median_low(ids) if ids else 0

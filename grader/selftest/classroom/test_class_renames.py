@@ -50,6 +50,13 @@ class Renames(IntakeClass):
         self.do("d2 --lab rpc")
         self.assertEqual(self.rows(), {"alderann": "5"})
 
+    def test_a_name_may_be_missing_before_a_file_with_a_number(self):
+        for name in "101_7001_a.c", "102_7002_1_a.c", "3_103_7003_a.c":
+            self.code(f"d/{name}", 5)
+        self.do("d --lab rpc")
+        self.assertEqual(sorted(os.listdir("rpc-results/students")),
+                         ["101", "102", "3-103"])
+
     def test_an_email_address_outweighs_a_mistyped_number(self):
         self.gradescope("d1", 1, 5, ("Ann", "2", "ann@x.edu"))
         self.do("d1 --lab rpc")
