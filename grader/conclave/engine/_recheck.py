@@ -179,7 +179,7 @@ def _with_shrunk_faults(trial: Trial, failure: Remembered, stem: pathlib.Path
     """These faults may never end, so progress is not checked."""
     path = stem.with_suffix(".shrunk")
     path.write_text(failure.shrunk)
-    checked = {"node-ends", failure.rule,
+    checked = {"node-ends", *raft_rules._with_split_rules([failure.rule]),
                *raft_rules.safety_rules(trial.spec.kit)}
     ignored = [rule for rule in raft_rules.known_to(trial.proxy)
                if rule not in checked or rule in explore.NEED_HEALING]

@@ -2,9 +2,12 @@
 
 import re
 import unittest
+from dataclasses import replace
+from unittest import mock
 
-from conclave.course import kit, releases
+from conclave.course import discover, kit, releases
 from conclave.course._kit_changes import Change
+from conclave.engine import _trials
 from paths import ROOT
 
 KITS = [*releases.kits(ROOT / "handout/older", "tests"), kit.number(ROOT)]
@@ -24,6 +27,17 @@ class KitChanges(unittest.TestCase):
                 self.assertEqual(having, KITS[KITS.index(change.first_kit):])
                 self.assertTrue(change.is_in(None) and change.is_in(""))
                 self.assertTrue(change.is_in(f"{change.first_kit}+0abc12"))
+
+    def test_a_lab_that_replaces_a_rule_replaces_its_former_part(self):
+        course, *_ = discover.load_all(ROOT / "labs", ["rpc"])
+        for rules in (), ("one-change",):
+            node = mock.MagicMock()
+            node.course.lab = replace(course.lab, replaces=rules)
+            with mock.patch.object(_trials, "worlds_of", lambda *_: ["sim"]), \
+                    mock.patch.object(_trials, "_replay_command"):
+                trial = _trials.make(mock.Mock(memory=None), node,
+                                     course.tests[0], mock.Mock())
+            self.assertEqual("caught-up" in trial.replaced, bool(rules))
 
     def test_every_row_is_used(self):
         used = set()
