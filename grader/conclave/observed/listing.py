@@ -118,7 +118,7 @@ def _short_fields(frame: Frame, request: Optional[Frame] = None) -> str:
     """Like fields_text(), but a Raft message loses the fields that are unused,
     or that only repeat its sender or its request."""
     message = frame.msg
-    if message is None or frame.method not in _RAFT or message.get("outcome"):
+    if message is None or frame.method not in _RAFT:
         return fields_text(frame)
     usual = {"leader": frame.frm, "candidate": frame.frm, "outcome": 0,
              "conflict_index": 0, "conflict_term": 0}

@@ -311,6 +311,46 @@ static void pongs_are_removed(void)
     buf_free(&expected);
 }
 
+/* Counts the connections that a finished lookup opens for a waiting stream. */
+static long dials_after_lookup(bool is_ending)
+{
+    static struct host fake;
+    uv_loop_t loop;
+    int port;
+    int listener = listen_anywhere(&port);
+    struct sockaddr_in address = local(port);
+    struct addrinfo found = {.ai_addr = (struct sockaddr *)&address,
+                             .ai_addrlen = sizeof address};
+    struct peer peer = {.host = &fake, .lookup.owner = &peer};
+    struct stream stream = {.host = &fake, .peer = &peer, .state = WAITING};
+
+    uv_loop_init(&loop);
+    fake = (struct host){.loop = &loop, .ending = is_ending};
+    list_init(&fake.conns.all);
+    list_init(&peer.unready);
+    list_add(&peer.unready, &stream.link);
+    uv_timer_init(&loop, &peer.timer);
+
+    dial_on_found(&peer.lookup, 0, &found);
+    long dials = (long)fake.conns.count;
+    check_number("the loop is alive", !is_ending, uv_loop_alive(&loop) != 0);
+
+    if (stream.conn)
+        conn_close(stream.conn);
+    uv_close((uv_handle_t *)&peer.timer, NULL);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    check_number("closing the loop", 0, uv_loop_close(&loop));
+    close(listener);
+    return dials;
+}
+
+/* A new connection or timer would keep the process alive. */
+static void late_lookups(void)
+{
+    check_number("dials while running", 1, dials_after_lookup(false));
+    check_number("dials while ending", 0, dials_after_lookup(true));
+}
+
 static const struct {
     const char *name;  /* what it proves */
     void (*run)(void); /* the test */
@@ -321,6 +361,7 @@ static const struct {
     {"silent connections are limited", silent_connections},
     {"large writes arrive and oversized writes are refused", large_writes},
     {"the delay grows after each failed dial", backoff},
+    {"a lookup that finishes during shutdown starts no dial", late_lookups},
     {"lab code sees none of the host's PONGs", pongs_are_removed},
     {"the alarm never fires early", alarms},
     {"clients connect and disconnect", clients},

@@ -231,6 +231,19 @@ class Warnings(Uploads):
         self.assertEqual(self.finals(), ["7", "0"])
         self.assertEqual(text_of("answers/1-rpc/s1.md"), "Forgotten")
 
+    def test_an_attempt_to_fetch_is_named_by_its_time_if_it_has_one(self):
+        self.put_file("d/submission_1/answers.md", "Forgotten")
+        for time, name in (
+                ("", "an earlier submission"),
+                ("    :created_at: 2026-09-30 9:00 Z\n",
+                 "the submission of 2026-09-30 09:00")):
+            self.write("d/submission_metadata.yml", (
+                "submission_1:\n  :submitters:\n  - :name: s1\n"
+                "  :created_at: 2026-10-01 9:00 Z\n  :history:\n  - :id: 11\n"
+                + time))
+            self.assertRegex(self.do("d --lab rpc --fresh", 1),
+                             f"s1: {name}.*submission_11/")
+
     def test_the_page_names_its_deadline_and_has_no_hashes(self):
         self.write("secret", "a long and secret text")
         self.write("course.ini", COURSE.replace(

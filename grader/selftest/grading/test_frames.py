@@ -8,7 +8,7 @@ from conclave.observed.frames import (BadBytes, Frame, Message, Method,
                                       encode_reply, encode_request,
                                       take_frame)
 from conclave.observed.leader import LeaderWatch, leaders_by_term
-from conclave.observed.listing import describe, evidence_lines
+from conclave.observed.listing import describe, evidence_lines, exchange
 from conclave.observed.record import Record
 
 ADD = Message(33, "add", [("amount", "u64")], [("previous", "u64")])
@@ -161,6 +161,31 @@ class TheRecord(unittest.TestCase):
             self.record.feed(line)
         self.assertEqual(self.record.marks, {"settle-1": 5})
         self.assertEqual(self.record.garbage[0].size, 77)
+
+
+class ShortForm(unittest.TestCase):
+    def shown(self, method, reply_payload, **fields):
+        request = Frame("REQUEST", method, 1, encode_request(method, **fields),
+                        frm=1, to=2)
+        reply = Frame("REPLY", method, 1, reply_payload, frm=2, to=1,
+                      size=len(reply_payload))
+        return exchange(request, [reply], is_short=True).partition(" -> ")[2]
+
+    def test_only_a_raft_reply_loses_its_ok(self):
+        vote = Method.REQUEST_VOTE
+        granted = encode_reply(vote, term=3, granted=True)
+        self.assertEqual(self.shown(vote, granted, term=3), "granted")
+        self.assertEqual(self.shown(ADD, encode_reply(ADD, previous=4)),
+                         "OK, previous 4")
+
+    def test_an_error_keeps_its_outcome_and_text(self):
+        error = encode_reply(Method.REQUEST_VOTE, outcome=-6, text="no luck")
+        self.assertEqual(self.shown(Method.REQUEST_VOTE, error),
+                         f"{frames.OUTCOMES[-6]}, text no luck")
+
+    def test_a_reply_that_does_not_decode_is_shown_by_its_size(self):
+        self.assertEqual(self.shown(Method.REQUEST_VOTE, b"\0\0\0\0half"),
+                         "8 bytes")
 
 
 class Leaders(unittest.TestCase):

@@ -7,6 +7,7 @@ from conclave import Method, encode_reply, encode_request
 from conclave.common.layout import Member
 from conclave.observed import _lost_entries
 from conclave.observed._lost_entries import Fate
+from conclave.observed._promised_entries import Promises
 from conclave.observed.disk_events import DiskHistory
 from conclave.observed.failed_run import FailedRun
 from conclave.observed.record import Record
@@ -42,7 +43,7 @@ def first_chunk(leader, term):
             encode_reply(method, term=term, next_offset=5))
 
 
-def fate(calls, disk_lines):
+def run_of(calls, disk_lines):
     """The calls are between nodes 1 and 2, at 2 ms, 4 ms and so on."""
     record = Record(lambda violation: None)
     for call, (caller, method, request, reply) in enumerate(calls, 1):
@@ -53,9 +54,12 @@ def fate(calls, disk_lines):
                         f"{kind} {int(method)} {call} {len(payload)} "
                         f"{payload.hex()}")
             record.feed(f"D {number}500 {number} 0")
-    run = FailedRun(99000, {1: Member(), 2: Member()}, record.frames,
-                    disks=DiskHistory([*disk_lines, *EMPTY_RESTART]))
-    return _lost_entries.find(run, "", 1, ()).fate()
+    return FailedRun(99000, {1: Member(), 2: Member()}, record.frames,
+                     disks=DiskHistory([*disk_lines, *EMPTY_RESTART]))
+
+
+def fate(calls, disk_lines):
+    return _lost_entries.find(run_of(calls, disk_lines), "", 1, ()).fate()
 
 
 class ResentEntries(unittest.TestCase):
@@ -68,3 +72,15 @@ class ResentEntries(unittest.TestCase):
 
     def test_a_follower_gets_an_entry_again_after_an_unfinished_snapshot(self):
         self.check(append(2, 1), first_chunk(2, 2), append(2, 3))
+
+    def test_an_entry_is_promised_by_the_first_reply_that_covers_it(self):
+        method = Method.APPEND_ENTRIES
+        request = encode_request(method, term=1, leader=2,
+                                 entries=[(1, COMMAND), (1, b"the second")])
+        calls = [(2, method, request, encode_reply(
+            method, term=1, success=True, match_index=match_index))
+            for match_index in (1, 2, 2)]
+        entries = Promises(run_of(calls, []), 1, 99000).entries()
+        self.assertEqual(
+            [(entry.index, entry.promised_us) for entry in entries],
+            [(1, 3000), (2, 5000)])

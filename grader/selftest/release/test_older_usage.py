@@ -14,7 +14,7 @@ from conclave.course import _kit_account, discover, kit, official, own_tests
 from conclave.submissions.older import Kits
 from paths import ROOT
 from release_lists import released
-from resolved import settings_of
+from resolved import order_of, settings_of
 
 RELEASED = released("tests", "handout/older")
 SECRET = b"a secret that is long enough"
@@ -151,6 +151,18 @@ class Seeds(Scratch):
             self.assertEqual(
                 self.seeds(secret=path, kit=name)[0].first("rpc/echo"),
                 260992857826427)  # computed by kit 1.2
+
+    def test_a_lab_without_published_seeds_is_left_out_unless_named(self):
+        path = self.top / "seeds.json"
+        path.write_text(json.dumps({"kit": kit.number(ROOT),
+                                    "seeds": {"rpc/echo": 7}}))
+
+        def labs(*names):
+            order, _ = order_of(*names, "--published-seeds", path)
+            return [course.lab.name for course in order.courses]
+
+        self.assertEqual(labs(), ["rpc"])
+        self.assertEqual(labs("rpc", "election"), ["rpc", "election"])
 
     def test_published_seeds_cover_every_test_of_their_kit(self):
         courses = discover.load_all(ROOT / "labs")
