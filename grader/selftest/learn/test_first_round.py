@@ -10,6 +10,7 @@ import re
 import shlex
 import subprocess
 import unittest
+from unittest import mock
 
 from conclave.course import discover, self_study
 from conclave.course.course_file import CourseFile
@@ -104,8 +105,10 @@ class FirstRound(unittest.TestCase):
         work.save("labs/5-kv/state.c",
                   (ROOT / "labs/5-kv/state.c").read_text())
         for test, is_needed in ("keys", False), ("counters_restored", True):
-            report = work.run("grader/grade", f"kv/{test}", "--world=sim",
-                              "--no-memory-checks", status=1)
+            # A step is called unwritten only after its check has failed.
+            with mock.patch.dict(work.env, CONCLAVE_SUSPECTS="1"):
+                report = work.run("grader/grade", f"kv/{test}", "--world=sim",
+                                  "--no-memory-checks", status=1)
             self.assertEqual("runs on your 4-persistence" in report, is_needed,
                              report)
             self.assertNotIn("your 1-rpc", report)
