@@ -53,9 +53,6 @@ WARNED = {
         int vote(int granted) { if (!granted) return; return 1; }""",
     "return_with_value": "void vote(void) { return 1; }",
     "missing_return": "int vote(int granted) { if (granted) return 1; }",
-    "format_from_a_variable": """
-        #include <stdio.h>
-        int show(char *out, char *text) { return sprintf(out, text); }""",
     "excess_initializers": "int peers[2] = {1, 2, 3};",
     "long_string_initializer": 'char magic[2] = "WAL1";',
     "redefined_macro": "#define LIMIT 1\n#define LIMIT 2\nint limit = LIMIT;",
@@ -69,13 +66,17 @@ WARNED = {
     "old_style_definition": "int add(a, b) int a, b; { return a + b; }",
 }
 
-# Valid C11 that a compiler which defaults to C23 or to GNU C would reject.
+# Valid C11 that a compiler would reject if it defaults to C23, to GNU C, or
+# to hardening options.
 VALID = {
     "own_bool": """
         typedef int bool; enum { false, true }; bool is_leader = true;""",
     "keywords_of_c23": """
         int nullptr, constexpr, typeof, alignas, thread_local,
         static_assert;""",
+    "format_from_a_variable": """
+        #include <stdio.h>
+        int show(char *out, char *text) { return sprintf(out, text); }""",
     "names_of_gnu_c": "int asm, linux, unix;",
     "own_posix_names": "#include <string.h>\nint index, strdup;",
 }
