@@ -257,12 +257,12 @@ int clients_start(struct host *host, char *error, size_t error_bytes)
     start_turns(host);
     clients->ids = (struct ids){.slots = clients->slots,
                                 .slot_count = MAX_CLIENTS};
-    int code = conn_listen(host, &clients->listener, &clients->address,
-                           on_connection);
+    int code = conn_listen_at(host, &clients->listener, &clients->address,
+                              on_connection);
     if (code || !clients->has_text)
         return explain(host, code, host->self->client, error, error_bytes);
-    code = conn_listen(host, &clients->text_listener, &clients->text_address,
-                       on_connection);
+    code = conn_listen_at(host, &clients->text_listener, &clients->text_address,
+                          on_connection);
     return explain(host, code, host->self->text, error, error_bytes);
 }
 

@@ -13,6 +13,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "address.h"
 #include "outcome.h"
 #include "uv_host.h"
 
@@ -400,9 +401,17 @@ struct conn *conn_accept_next(struct host *host, uv_stream_t *listener,
     return NULL;
 }
 
-int conn_listen(struct host *host, uv_tcp_t *listener,
-                const struct sockaddr_storage *at,
+int conn_listen(struct host *host, uv_tcp_t *listener, const char *address,
                 uv_connection_cb on_connection)
+{
+    struct sockaddr_storage at;
+    int error = address_resolve(address, &at);
+    return error ? error : conn_listen_at(host, listener, &at, on_connection);
+}
+
+int conn_listen_at(struct host *host, uv_tcp_t *listener,
+                   const struct sockaddr_storage *at,
+                   uv_connection_cb on_connection)
 {
     uv_tcp_init(host->loop, listener);
     listener->data = host;

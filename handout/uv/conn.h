@@ -102,9 +102,13 @@ void conns_flush(struct host *host);
 void conns_close(struct host *host);
 
 /* Listens on an address. Returns 0 or a negative error of libuv. */
-int conn_listen(struct host *host, uv_tcp_t *listener,
-                const struct sockaddr_storage *at,
+int conn_listen(struct host *host, uv_tcp_t *listener, const char *address,
                 uv_connection_cb on_connection);
+
+/* The same for an address that is already resolved, so it never blocks. */
+int conn_listen_at(struct host *host, uv_tcp_t *listener,
+                   const struct sockaddr_storage *at,
+                   uv_connection_cb on_connection);
 
 /* Begins to dial; NULL if that fails at once. */
 struct conn *conn_dial(struct host *host, const struct sockaddr_storage *to,

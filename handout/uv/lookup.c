@@ -5,7 +5,6 @@
 
 #include "lookup.h"
 
-#include <assert.h>
 #include <signal.h>
 
 static bool is_numeric(const char *name)
@@ -63,7 +62,6 @@ static void on_finished(uv_async_t *handle)
     struct addrinfo *addresses = lookup->addresses;
     lookup->addresses = NULL;
     lookup->has_thread = false;
-    lookup->is_running = false;
     lookup->on_done(lookup, lookup->error, addresses);
     uv_freeaddrinfo(addresses);
 }
@@ -79,8 +77,6 @@ void lookup_init(struct lookup *lookup, uv_loop_t *loop,
 
 void lookup_start(struct lookup *lookup, const char *address)
 {
-    assert(!lookup->is_running);
-    lookup->is_running = true;
     lookup->error = UV_EINVAL;
     lookup->port = address_split(address, lookup->name);
     if (lookup->port && is_numeric(lookup->name)) {

@@ -26,7 +26,6 @@ typedef void lookup_done_fn(struct lookup *lookup, int error,
 struct lookup {
     void *owner;                /* for on_done */
     lookup_done_fn *on_done;    /* see above */
-    bool is_running;            /* on_done is still to be called */
     bool has_thread;            /* the thread owns the fields below */
     uv_thread_t thread;         /* waits for the name service */
     uv_async_t finished;        /* wakes the loop */
@@ -40,7 +39,7 @@ void lookup_init(struct lookup *lookup, uv_loop_t *loop,
                  lookup_done_fn *on_done, void *owner);
 
 /* Starts to look up "host:port", which must stay valid. No lookup may be
- * running. on_done is called later, and never from within this call. */
+ * in flight. on_done is called later, and never from within this call. */
 void lookup_start(struct lookup *lookup, const char *address);
 
 #endif
