@@ -68,8 +68,8 @@ class Change(enum.Enum):
     RULE_DAMAGE_NOTICED = "1.14", (
         "No test of an earlier kit reports the rule `damage-noticed`.")
     RULE_CAUGHT_UP = "1.15", (
-        "Earlier kits report a voter that has not caught up as `one- "
-        "change`.")
+        "Earlier kits report a voter that has not caught up as "
+        "`one-change`.")
 
     # Points.
     SAFETY_SHARE = "1.9", (
@@ -83,6 +83,8 @@ class Change(enum.Enum):
         "Kit 1.13 omits them at later deadlines.")
     SAFETY_IN_ELECTIVES = "1.15", (
         "In earlier kits, no rule of an elective is a safety rule.")
+    RULES_LISTED_BY_LAB = "1.15", (
+        "Earlier kits list all of Raft's safety rules in every Raft lab.")
     ANY_NEW_TEST_PAYS = "1.15", (
         "In kit 1.14, a step without a new test follows its neighbor.")
 

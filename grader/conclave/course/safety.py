@@ -53,7 +53,11 @@ def tests_of(course: Course) -> Sequence[Test]:
 
 def rules_of(lab: Lab, version: Optional[str] = None) -> Sequence[str]:
     """The ids of the safety rules that hold in a lab, with a kit's tests."""
-    shared = raft_rules._safety_rules_in(lab.stages, version)
+    shared: Sequence[str] = ()
+    if Change.RULES_LISTED_BY_LAB.is_in(version):
+        shared = raft_rules._safety_rules_in(lab.stages, version)
+    elif "election" in lab.stages:
+        shared = raft_rules.safety_rules(version)
     return [*(name for name in shared if name not in lab.replaces),
             *(rule.name for rule in lab.rules if rule.safety)]
 
