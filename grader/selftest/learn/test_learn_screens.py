@@ -218,7 +218,8 @@ class Designs(WithLabs):
             lab, label = order[at].split("/")
             folder = ELECTION if lab == "election" else REPLICATION
             tests = [types.SimpleNamespace(
-                name=name, part="A", tested_part="", step="", graded=True)
+                name=name, _listed_name=name, part="A", tested_part="",
+                step="", graded=True)
                 for task in tasks.of_lab(ROOT / "labs" / folder)
                 for name, check in task.tests if check == label]
             course = types.SimpleNamespace(tests=tests, lab=mock.Mock(
@@ -235,7 +236,8 @@ class Designs(WithLabs):
     def test_a_grade_passes_no_step_whose_check_did_not_all_run(self):
         self.edit(self.labs / REPLICATION / "progress.c")
         tests = [types.SimpleNamespace(name=name, part="A", tested_part="",
-                                       step="", graded=graded)
+                                       _listed_name=name, step="",
+                                       graded=graded)
                  for name, graded in (("logs_repaired", True),
                                       ("no_hint", False))]
         course = types.SimpleNamespace(tests=tests, lab=mock.Mock(
