@@ -13,10 +13,6 @@ _HEADLINES = (
     ("After a save, `make learn` confirms a typical step in {}, including "
      "the build.",
      r"if the step passes \|[^|]*\| ([^|]*) \|"),
-    ("For {1} of {0} seeded bugs of labs 2 to 5, the report's last screen\n"
-     "  names the faulty function; chance would give {2}.",
-     r"default (\d+) bugs.*?\| Found on the last screen \| (\d+) "
-     r"\(\d+%; by chance (\d+%)\)"),
     ("The simulator runs five nodes {1} to {0} times faster than real time.",
      r"Elections \(lab 2\) \| ([\d,]+) .*?\(lab 4\) \| ([\d,]+) "))
 

@@ -1,6 +1,6 @@
 """How often a report names the earlier lab with a seeded bug, and how often it
-blames a correct one. `make test-all ARGS=culprit_rate` measures the figures of
-docs/benchmarks.md; otherwise one bug of each kind is tried."""
+blames a correct one. `make test-all ARGS=culprit_rate` measures both rates;
+otherwise one bug of each kind is tried."""
 
 import unittest
 
