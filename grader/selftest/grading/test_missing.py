@@ -264,7 +264,10 @@ class Submissions(unittest.TestCase):
         self.assertRegex(note, r"^labs/3-replication/applier\.c:\d+ calls "
                                r"system\(\): a node may not start "
                                r"processes\. The node stops")
-        self.assertEqual(account.log, "")  # It would name an object file.
+        # The log names the student's line, and no object file.
+        self.assertRegex(account.log,
+                         r"\Alabs/3-replication/applier\.c:\d+ calls "
+                         r"system\(\): a node may not start processes\n\Z")
 
     def test_a_name_that_others_have_is_left_out_whoever_has_it(self):
         """Parts of the kit in either world; libc's and libuv's that they call."""
