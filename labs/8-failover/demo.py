@@ -4,7 +4,7 @@ suspicion costs. WITH='active=1' has every member execute every request."""
 from __future__ import annotations
 
 from conclave.demo.conditions import (State, later_term, parted, printed, reads,
-                                      refuses_read, role, same_term, serves)
+                                      refuses_read, role, same_term)
 from conclave.demo.lab import Column, LabDemo, Step, Story
 
 
@@ -56,10 +56,12 @@ _WRONG = Story("A false suspicion", [
     Step("@{leader} get colour",
          "Node {leader} has missed that write, and does not answer from its own "
          "stale state.", [refuses_read("leader")]),
+    # It may be the primary again. If it joins before it hears a heartbeat, it
+    # still suspects the others, and the assignment has it report them.
     Step("heal",
-         "The network has healed, and node {leader} has learned of the newer view.",
-         [later_term("leader", "first_term"), role("leader", "backup", "none"),
-          serves("new")]),
+         "The network has healed. Node {leader} has learned of the newer view, "
+         "and has joined the group again.",
+         [later_term("leader", "first_term"), _all_have_joined]),
     Step("@{leader} get colour", "Its client now reads green.", [reads("green")],
          repeats=True),
 ], nodes=4)

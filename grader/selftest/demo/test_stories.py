@@ -14,6 +14,7 @@ import time
 import unittest
 
 from browser import Browser
+from conclave.demo.conditions import NodeState, State
 from conclave.demo.lab import Step, find
 from demo_driver import LIMIT_S, Demo
 from demo_visitor import visit
@@ -42,10 +43,10 @@ class Stories(unittest.TestCase):
         demo.until("`help` lists")
         return demo
 
-    def play(self, demo, lab):
+    def play(self, demo, lab, stories):
         """Plays them in turn, each after some random commands."""
         rng = random.Random(f"{SEED} {lab}")
-        for number, story in enumerate(find(ROOT / "labs", lab).stories, 1):
+        for number, story in enumerate(stories, 1):
             for line in visit(lab, rng, 10 if IS_FULL else 3):
                 if IS_FULL or not line.startswith("load"):  # It is expensive.
                     demo.type(line)
@@ -75,13 +76,35 @@ class Stories(unittest.TestCase):
                 for step in story.steps:
                     self.assertTrue(Step(*step).conditions, step)
 
+    def test_a_falsely_suspected_primary_may_return_in_any_role(self):
+        """The assignment has it report the nodes that it still suspects, and
+        the monitor may then make it the primary."""
+        story = find(ROOT / "labs", "failover").stories[1]
+        (healed,) = [step for step in story.steps if step.line == "heal"]
+
+        def holds(roles, views):
+            nodes = {number: NodeState(role, view, role == "primary",
+                                       {"update": view})
+                     for number, (role, view)
+                     in enumerate(zip(roles.split(), views), 1)}
+            state = State(nodes, names={"leader": 2, "new": 3,
+                                        "first_term": 4})
+            return all(condition(state) for condition in healed.conditions)
+
+        self.assertTrue(holds("monitor backup primary backup", [6] * 4))
+        self.assertTrue(holds("monitor primary backup backup", [9] * 4))
+        self.assertFalse(holds("monitor primary primary backup", [5, 4, 5, 5]))
+        self.assertFalse(holds("monitor none primary backup", [5] * 4))
+
     def test_every_story_is_true(self):
+        # Labs are loaded before any thread starts: loading is not thread-safe.
+        stories = {lab: find(ROOT / "labs", lab).stories for lab in LABS}
         with concurrent.futures.ThreadPoolExecutor(len(LABS)) as pool:
             plays = {lab: pool.submit(self.play,
                                       self.start("--lab", lab,
                                                  *OPTIONS.get(lab, ())),
-                                      lab)
-                     for lab in LABS if find(ROOT / "labs", lab).stories}
+                                      lab, stories[lab])
+                     for lab in LABS if stories[lab]}
             for lab, play in plays.items():
                 with self.subTest(lab=lab):
                     play.result()
@@ -145,11 +168,11 @@ class Layout(unittest.TestCase):
         self.addCleanup(demo.kill)
         browser.open(demo.until(r"(http://127\.0\.0\.1:\S+)")[1])
         browser.size(1280, 720)
-        browser.until("DATA.panels?.[0].slice(1).map((row) => row[2]).join()"
+        browser.until("DATA.panels?.[0]?.slice(1).map((row) => row[2]).join()"
                       " === '0-5,6-10,11-15'")
         demo.type("set colour green")
         demo.until("^OK ")
-        group = browser.until("DATA.keys[0]?.[3]")
+        group = browser.until("DATA.keys?.[0]?.[3]")
         browser.click(f'.node[data-key="{group}"]')
         browser.until("drawing.textContent.includes('colour=green')")
         demo.type("story 1")
