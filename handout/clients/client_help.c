@@ -94,12 +94,13 @@ static void put_command(struct client_request *request,
     resp_array(request->reply, count);
     for (int i = 0; i < count; i++) {
         const struct client_part *part = &command->parts[i];
+        struct client_command subcommand = *command; /* it has the same keys */
         char full_name[2 * MAX_COMMAND_NAME];
 
+        subcommand.min_argc = part->min_argc;
+        subcommand.max_argc = part->max_argc;
         snprintf(full_name, sizeof full_name, "%s|%s", name, part->name);
-        begin_entry(request, full_name,
-                    &(struct client_command){.min_argc = part->min_argc,
-                                             .max_argc = part->max_argc});
+        begin_entry(request, full_name, &subcommand);
         resp_array(request->reply, 0);
     }
 }

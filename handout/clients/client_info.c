@@ -278,8 +278,8 @@ void client_put_facts(struct client *client, void *lines)
         profile->name.len > 0 ? (const char *)profile->name.data : "");
     client_put_line(lines,
                     " age=%" PRIu64 " idle=%" PRIu64 " flags=N db=0 sub=0 "
-                    "psub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 omem=0 "
-                    "tot-mem=%zu resp=%d user=default\n",
+                    "psub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 "
+                    "oll=0 omem=0 tot-mem=%zu resp=%d user=default\n",
                     (now_us - profile->began_us) / 1000000,
                     (now_us - profile->heard_us) / 1000000,
                     client_held_bytes(client), profile->protocol);

@@ -135,6 +135,39 @@ class Same(unittest.TestCase):
         self.assertIn(("$", b"client|setname"),
                       [part[0] for _, part in ours[b"client"][9][1]])
 
+    def test_subcommands_have_their_keys_where_redis_has_them(self):
+        if not shutil.which("redis-server"):
+            self.skipTest("redis-server is not installed")
+
+        def key_positions(port):
+            with contextlib.closing(Connection(port)) as connection:
+                connection.socket.sendall(b"COMMAND\r\n")
+                entries = [entry for _, entry in connection.reply()[1]]
+            if len(entries[0]) < 10:
+                self.skipTest("needs Redis 7")
+            positions = {}
+            for entry in entries:
+                for _, part in entry[9][1]:
+                    positions[part[0][1]] = part[3:6]
+            return positions
+
+        with stores() as (our_port, their_port):
+            ours, theirs = key_positions(our_port), key_positions(their_port)
+        self.assertIn(b"memory|usage", ours)
+        for name in ours.keys() & theirs.keys():
+            self.assertEqual(ours[name], theirs[name], name)
+
+    def test_client_info_has_the_numbers_that_redis_py_requires(self):
+        with tempfile.TemporaryDirectory() as folder, ports.claim(2) as block:
+            with Cluster(real_node(), pathlib.Path(folder), block.ports,
+                         1) as ours, \
+                    contextlib.closing(Connection(ours.clients[1])) as client:
+                client.socket.sendall(b"CLIENT INFO\r\n")
+                line = client.reply()[1].decode()
+        for name in ("id age idle db sub psub multi qbuf qbuf-free argv-mem "
+                     "obl oll omem tot-mem").split():
+            self.assertRegex(line, rf"(^| ){name}=-?\d+ ")
+
     def test_random_commands(self):
         if not shutil.which("redis-server"):
             self.skipTest("redis-server is not installed")
