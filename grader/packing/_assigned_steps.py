@@ -107,7 +107,7 @@ def _two_pages(text: str, end: int, questions: str, itinerary: Itinerary,
     return _second_page.with_links(Pages(
         _joined(title, _first_round_opening(itinerary, lab)
                 or _summary(itinerary, lab), first),
-        _joined(f"{title} (not assigned)",
+        _joined(f"{title} (unassigned steps)",
                 "This page continues the [assignment](README.md). You can do "
                 f"and check its steps, but they give no points{exception}. "
                 "The opening below describes the whole lab.", whole_lab,

@@ -100,6 +100,18 @@ class Pages(unittest.TestCase):
             _, pages = pack(lab, f"through = {lab}/{FIRST_ROUND[lab]}")
             self.assertNotRegex(pages["README.md"], f"(?i){words}")
 
+    def test_the_second_page_does_not_call_the_lab_unassigned(self):
+        """A website's menu and search results show only the title."""
+        _, pages = pack("replication", "through = replication/8e")
+        self.assertEqual(pages[tasks.SECOND_PAGE].partition("\n")[0],
+                         "# Lab 3: Replication (unassigned steps)")
+
+    def test_moved_text_does_not_refer_to_the_text_that_stayed(self):
+        for lab, keys, _, pages in self.packed:
+            moved = pages.get(tasks.SECOND_PAGE, "").partition("\n### ")[0]
+            self.assertNotRegex(
+                moved, r"\bsets\s+both\b|same\s+paper|all\s+the\s+same", keys)
+
     def test_the_first_page_ends_with_the_assigned_steps(self):
         for lab, keys, itinerary, pages in self.packed:
             page, last = pages["README.md"], itinerary.assigned(lab)[-1].label
