@@ -18,8 +18,7 @@ from typing import Iterator, List, Sequence
 OWN_TESTS = "my-tests"
 _SEARCHED = ("handout", "labs", OWN_TESTS, *(f"grader/{name}" for name in (
     "confine", "linear", "net", "proxy", "rules", "sim")))
-_MARK = re.compile(r"(?i)[ (.-]|(?<![\d.])\d|"
-                   r"_(v?\d|copy|old|orig|ba[cks]|local|remote)")
+_MARK = re.compile(r"(?i)[ (.\d-]|_(v?\d|copy|old|orig|ba[cks]|local|remote)")
 _COLLIDE_BY_NAME = ".h", ".mk", ".scenario"
 _TEST = re.compile(r"(?ms)^@[\w.]*(?:(?:test|exploration)\(|\(\s*f?[\"']).*?"
                    r"^(?:async )?def (\w+)")

@@ -72,6 +72,15 @@ class TestFiles(Scratch):
         self.names()
         self.assertEqual(_kit_account.copies(self.top).notes(), [])
 
+    def test_a_copy_may_add_a_digit_to_a_name_that_ends_with_one(self):
+        for name in "part1.py", "part12.py":
+            (self.lab / "tests" / name).write_text(MINE)
+        with open(self.lab / "tests" / "__init__.py", "a") as file:
+            file.write(APPENDED.replace("tests_mine", "part1"))
+        self.assertEqual(self.names().count("our_own"), 1)
+        note, = _kit_account.copies(self.top).notes()
+        self.assertRegex(note, r"part12.py was left out .*part1.py")
+
     def test_a_students_copy_is_used_if_it_loads(self):
         courses = discover.load_all(self.top / "labs")
         mine = self.top / "my-tests" / "2-election"
