@@ -220,3 +220,21 @@ class Saves(unittest.TestCase):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(info.pid, signal.SIGKILL)
         wait_until(lambda: worker._loop() is None, "the notice to end")
+
+    def test_only_one_batch_of_seeds_runs_on_in_a_loop(self):
+        # Only this step's randomized tests start at such a term. The test of
+        # crash points has three nodes.
+        self.work.solve(LAB, "7", voter_does(
+            "if (args->term > 1u << 30 && members_count(members_voters()) > 3)"
+            f" {LOOP}"))
+        worker = self.worker()
+        worker.start(self.work.home / "labs", ["election/7", *ARGS[1:]], 100)
+        times_s = []
+        while not times_s or times_s[-1] < 3.0:
+            if select.select([worker], [], [], 0.1)[0]:
+                self.assertIsNone(worker.read())
+            times_s = sorted(info.cpu_s
+                             for info in simulators(worker._process.pid))
+        self.assertLess(times_s[-2], 2.0)
+        worker._loops.read()
+        self.assertIsNotNone(worker._loop())
