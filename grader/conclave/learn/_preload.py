@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import gc
+import io
 import os
 import pathlib
 import sys
@@ -30,7 +31,7 @@ class Preloaded:
     def load(self, folder: str) -> None:
         """Leaves it to a new process to report a lab that does not load."""
         try:
-            with _output_on_stderr():
+            with _without_pipes():
                 self._load(folder)
         except Exception:  # An update may be replacing the files.
             self._has_failed = True
@@ -80,8 +81,10 @@ class Preloaded:
 
 
 @contextlib.contextmanager
-def _output_on_stderr() -> Iterator[None]:
-    """What a test file prints must not get among the worker's messages."""
+def _without_pipes() -> Iterator[None]:
+    """What a test file prints must not get among the worker's messages, and
+    a call of input() or breakpoint() must not read the worker's order."""
+    orders, sys.stdin = sys.stdin, io.StringIO()
     messages = os.dup(1)
     os.dup2(2, 1)
     try:
@@ -89,3 +92,4 @@ def _output_on_stderr() -> Iterator[None]:
     finally:
         os.dup2(messages, 1)
         os.close(messages)
+        sys.stdin = orders

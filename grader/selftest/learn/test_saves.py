@@ -183,6 +183,14 @@ class Saves(unittest.TestCase):
         self.assertEqual((outcome.passed["election/3"], restarted),
                          (True, False))
 
+    def test_a_lab_that_reads_input_while_it_loads_gets_no_order(self):
+        marker = str(self.work.home / "loaded")
+        self.append(f"labs/{LAB}/tests/__init__.py",
+                    f"\nwith open({marker!r}, 'a') as f: f.write('x')\n"
+                    "input()\n")
+        outcome, _ = self.outcome_after(lambda: None)
+        self.assertIn("EOFError", "\n".join(outcome.problem))
+
     def test_a_loop_is_shown_before_its_verdict_and_ends_with_a_save(self):
         screen = Screen(self, self.work, ("make", "learn", "TASK=election/3"))
         screen.wait_for("Done: ", IDLE)
