@@ -37,6 +37,8 @@ class Promises:
         self._term = 0
         # The node may still hold these, and would then not write them again.
         self._before_snapshot: Dict[Tuple[int, int], Wanted] = {}
+        # By index, when a dropped entry arrived that may be sent again.
+        self._dropped_since_us: Dict[int, int] = {}
         self._led_since_us = _terms_led(run, node)
         replies = {(frame.stream, frame.call_id): frame for frame in run.frames
                    if frame.type == "REPLY" and frame.frm == node
@@ -91,6 +93,8 @@ class Promises:
             index += 1
             held = self._log.get(index)
             if held and held.term != term:
+                if 0 in (held.term, term):  # The node may see no conflict.
+                    self._keep_arrivals(index)
                 self._truncate(index)
             if index not in self._log:
                 command = self._command(index, term, data,
@@ -110,6 +114,7 @@ class Promises:
         """The node may have had an entry before this request brought it."""
         command = self._before_snapshot.get((index, term))
         if command is None or command.data != data:
+            arrived_us = self._dropped_since_us.get(index, arrived_us)
             since_us = self._led_since_us.get(term, arrived_us)
             command = Wanted(data, min(since_us, arrived_us))
             self.commands.append(command)
@@ -131,7 +136,14 @@ class Promises:
         if last is None or last.term != args["last_included_term"]:
             for entry in self._log.values():
                 self._before_snapshot[entry.index, entry.term] = entry.command
+            self._keep_arrivals(0)
             self._log.clear()
+
+    def _keep_arrivals(self, first_index: int) -> None:
+        for index, entry in self._log.items():
+            if index >= first_index:
+                self._dropped_since_us.setdefault(index,
+                                                  entry.command.since_us)
 
     def _truncate(self, first_index: int) -> None:
         self._log = {index: entry for index, entry in self._log.items()

@@ -13,6 +13,7 @@ from conclave.observed.failed_run import FailedRun
 from conclave.observed.record import Record
 
 COMMAND = b"the first command"
+RECORDED_BYTES = 4096
 WRITE = ["2600 1 change 1 0 create log / 0 0",
          f"2600 1 change 2 1 append log / 0 {len(COMMAND)}",
          f"2600 1 data {COMMAND.hex()}"]
@@ -44,7 +45,8 @@ def first_chunk(leader, term):
 
 
 def run_of(calls, disk_lines):
-    """The calls are between nodes 1 and 2, at 2 ms, 4 ms and so on."""
+    """The calls are between nodes 1 and 2, at 2 ms, 4 ms and so on. As in a
+    real record, a long frame is cut short."""
     record = Record(lambda violation: None)
     for call, (caller, method, request, reply) in enumerate(calls, 1):
         frames = [(f"{caller} {3 - caller}", "REQUEST", request),
@@ -52,7 +54,7 @@ def run_of(calls, disk_lines):
         for number, (ends, kind, payload) in enumerate(frames, 2 * call):
             record.feed(f"F {number}000 {number} {ends} {caller} {caller} "
                         f"{kind} {int(method)} {call} {len(payload)} "
-                        f"{payload.hex()}")
+                        f"{payload[:RECORDED_BYTES].hex()}")
             record.feed(f"D {number}500 {number} 0")
     return FailedRun(99000, {1: Member(), 2: Member()}, record.frames,
                      disks=DiskHistory([*disk_lines, *EMPTY_RESTART]))
@@ -72,6 +74,23 @@ class ResentEntries(unittest.TestCase):
 
     def test_a_follower_gets_an_entry_again_after_an_unfinished_snapshot(self):
         self.check(append(2, 1), first_chunk(2, 2), append(2, 3))
+
+    def test_an_entry_arrived_when_any_frame_first_brought_it(self):
+        """The record shows entry 2 in a frame of its own, but not behind a
+        long entry."""
+        method = Method.APPEND_ENTRIES
+        reply = encode_reply(method, term=1, success=True, match_index=2)
+        hidden = (2, method, encode_request(
+            method, term=1, leader=2,
+            entries=[(1, b"x" * RECORDED_BYTES), (1, COMMAND)]), reply)
+        shown = (2, method, encode_request(
+            method, term=1, leader=2, prev_log_index=1, prev_log_term=1,
+            entries=[(1, COMMAND)]), reply)
+        for calls in ([hidden, shown], [shown, hidden, shown],
+                      [hidden, first_chunk(2, 1), shown]):
+            entry = Promises(run_of(calls, []), 1, 99000).entries()[-1]
+            self.assertEqual((entry.command.data, entry.command.since_us),
+                             (COMMAND, 2500))
 
     def test_an_entry_is_promised_by_the_first_reply_that_covers_it(self):
         method = Method.APPEND_ENTRIES
