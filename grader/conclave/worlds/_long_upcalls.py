@@ -31,8 +31,7 @@ def popen_options(command: Sequence[str]) -> Dict[str, Any]:
     if notice_fd is not None:
         variables[NOTICE_VARIABLE] = str(notice_fd)
         descriptors.append(notice_fd)
-    # A randomized test needs its batches in order, so they must not take
-    # each other's turns.
+    # For the batches of a randomized test, see engine/_batches.py.
     if _takes_turns and "drive" in command:
         variables["CONCLAVE_LOOP_TURNS"] = "1"
     return {"env": process.environment(variables), "pass_fds": descriptors}
