@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from typing import Deque, Iterable, Iterator, List, Set, Tuple
 
 from conclave.common.failure import GraderError
+from conclave.course import raft_rules
 from conclave.course.results import OWN
 from conclave.course.spec import SIM
 from conclave.engine.explore import Explorer, Found
@@ -55,7 +56,8 @@ def trial_of(bench: Bench, one: Author, other: Author, seed: int, seeds: int
         spec=replace(bench.test, rule=""), name=f"{one.name}+{other.name}",
         stack=OWN, binary=one.node, proxy=bench.tool, seed=seed, replay="",
         raft=True, sanitized=False, trace=False, world=SIM, seeds=seeds,
-        replaced=bench.lab.replaces, sandbox=bench.sandbox,
+        replaced=raft_rules._with_split_rules(bench.lab.replaces),
+        sandbox=bench.sandbox,
         guests=() if one is other else (other.node,), guests_of=other.name)
 
 

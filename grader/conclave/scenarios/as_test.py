@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import Awaitable, Callable, List, Optional, Sequence
 
 from ..common.failure import Failure
+from ..course import raft_rules
 from ..course.spec import SCENARIO, SIM, Lab, Test
 from ..diagnosis.sources import short_path
 from ..language.cluster import Cluster
@@ -45,8 +46,10 @@ def spec_of(scenario: Scenario, name: str, moves: Sequence[Move],
 
 def violations(player: Player) -> List[Violation]:
     """Of those rules of Raft that hold in the scenario's lab."""
+    lab = player.scenario.profile.lab
+    replaced = raft_rules._with_split_rules(lab.replaces)
     return [one for one in player.net.world.record.violations
-            if one.rule not in player.scenario.profile.lab.replaces]
+            if one.rule not in replaced]
 
 
 def test_of(scenario: Scenario, name: str, moves: Sequence[Move]) -> Test:
