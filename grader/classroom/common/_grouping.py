@@ -172,6 +172,26 @@ class Grouped(str):
     ending: str
 
 
+class Reason(str):
+    """Why a student is pending. Students with an equal `summary` share a
+    warning, which lists the `detail` of each."""
+
+    summary: str
+    detail: str
+
+
+def reason(text: str, summary: str, detail: str = "") -> Reason:
+    found = Reason(text)
+    found.summary, found.detail = summary, detail
+    return found
+
+
+def with_ending(text: str, ending: str) -> str:
+    if isinstance(text, Reason):
+        return reason(text + ending, text.summary, text.detail + ending)
+    return text + ending
+
+
 class _Part(NamedTuple):
     cause: str  # Warnings with an equal one are joined.
     summary: str

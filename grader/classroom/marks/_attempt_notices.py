@@ -11,16 +11,12 @@ from typing import Callable, Iterator, Optional, Sequence
 
 from conclave.common import times
 
+from ..common._grouping import reason
 from ..common.notice import notice
 from ..intake.attempt import COMMIT, SAVED, TAG, Attempt
 from ..results.store import Graded
 from ..roster.identity import label
 from ._selection import Choice, Why
-
-ALL_MISSING_FILES = (
-    "not graded yet, because an earlier attempt should count, but its files "
-    "are missing. Download each from the submission's history, put it where "
-    "this list says, and grade again")
 
 
 def _labels(rows: Sequence[Graded]) -> str:
@@ -30,24 +26,22 @@ def _labels(rows: Sequence[Graded]) -> str:
 def missing_files(attempt: Attempt) -> str:
     """Why a student is pending, and what to fetch."""
     if attempt.kind in (COMMIT, TAG):
-        return ("git finds no commit for the submission time; correct the "
+        text = ("git finds no commit for the submission time; correct the "
                 "time, or fetch the clone's whole history and tags, and grade "
                 "again")
-    advice = "put them in the download in place of the last upload"
+        return reason(text, text)
+    place = "in place of the last upload"
+    advice = f"put them in the download {place}"
     if attempt.name.startswith("submission_"):
+        place = f"in the export as {attempt.name}/"
         advice = ("download them from the submission's history on Gradescope, "
-                  f"put them in the export as {attempt.name}/")
-    return (f"{_which(attempt)} should count, but its files are missing; "
-            f"{advice}, and grade again")
-
-
-def missing_files_in_short(attempt: Attempt) -> str:
-    """For a list below ALL_MISSING_FILES; "" if that does not apply."""
-    if attempt.kind in (COMMIT, TAG):
-        return ""
-    if attempt.name.startswith("submission_"):
-        return f"{_which(attempt)}, in the export as {attempt.name}/"
-    return f"{_which(attempt)}, in place of the last upload"
+                  f"put them {place}")
+    return reason(
+        f"{_which(attempt)} should count, but its files are missing; "
+        f"{advice}, and grade again",
+        "an earlier attempt should count, but its files are missing. Download "
+        "each from the submission's history, put it where this list says, and "
+        "grade again", f"{_which(attempt)}, {place}")
 
 
 def _which(attempt: Attempt) -> str:

@@ -253,11 +253,9 @@ class Attempts:
         written = self._written_work(team, choice, upload)
         if choice.is_selected:
             reason += f": {self._overrides[members[0].student].because}"
-        to_fetch = self._to_fetch(choice.missing)
         for row in rows:
             row.meta.update(
                 pending=pending, reason=reason, written_work=written,
-                to_fetch=to_fetch,
                 selected=attempt.id if choice.is_selected else "",
                 needs_time=choice.untimed == attempt,
                 is_platforms_team=not team.is_listed
@@ -287,14 +285,6 @@ class Attempts:
         return [*found, *places(choice.other_writing),
                 (upload.source or upload.folder) / store.ANSWERS,
                 *places(choice.later_writing)]
-
-    def _to_fetch(self, missing: Optional[Attempt]) -> str:
-        """The short form of _why_pending() for missing files."""
-        text = missing and _attempt_notices.missing_files_in_short(missing)
-        if not (missing and text and self._sources):
-            return ""
-        return "".join(self._sources.unless_reviewed(
-            text, "missing-files", missing.home, missing.name, missing.when))
 
     def _why_pending(self, choice: Choice, result: Optional[Graded]) -> str:
         if self._sources is None:

@@ -11,6 +11,7 @@ from typing import Iterator, Optional, Sequence
 
 from conclave.common import times
 
+from ..common._grouping import reason
 from ..common.notice import notice
 from ..intake.content import AS_HANDED_OUT
 from ..results.store import Graded
@@ -60,9 +61,12 @@ def hold_back(rows: Sequence[Graded], late: Optional[Late]) -> None:
             what = "nothing was submitted" if one.meta.get("absent") else \
                 "no test gives points"
             one.meta[MAY_SUBMIT_AGAIN] = True
-            one.meta["pending"] = (
+            one.meta["pending"] = reason(
                 f"{what} so far, and the deadline is {due}; download the "
-                "submissions and grade again after it")
+                "submissions and grade again after it",
+                "their deadlines have not passed. Download the submissions "
+                "and grade again afterwards",
+                f"{what} so far, and the deadline is {due}")
 
 
 def warnings(graded: Sequence[Graded], late: Optional[Late],

@@ -13,6 +13,7 @@ from typing import Iterator, NamedTuple, Optional, Sequence, Set
 
 from conclave.common import times
 
+from ..common._grouping import reason
 from ..intake.attempt import from_json, graded_in, is_plain_clone
 from ..results import store
 from ..results.history import Record
@@ -92,15 +93,23 @@ def mismatch(upload: Graded, records: Sequence[Record], late: Optional[Late],
     if own and own[-1].times[-1] == when:
         return ""
     if any(old.times[-1] == when and old.times[0] for old in records):
-        why = (f"the submission has changed, but it still has the time "
-               f"{time}; give the new time, or grade the right download")
+        why = reason(
+            f"the submission has changed, but it still has the time {time}; "
+            "give the new time, or grade the right download",
+            "their submissions have changed, but still have the old times. "
+            "Give the new times, or grade the right download", str(time))
     elif own and own[-1].is_timed_by_moodle and is_moodle \
             and own[-1].times[-1] not in own[-1].repeats:
-        why = (f"Moodle now has the time {time}, but the graded files are "
-               f"from {times.from_iso(own[-1].times[-1])}; download the "
-               "submissions and the worksheet again")
-    why = why and "".join(sources.unless_reviewed(
-        why, f"{upload.student}: the time {time}", work))
+        graded = times.from_iso(own[-1].times[-1])
+        why = reason(
+            f"Moodle now has the time {time}, but the graded files are from "
+            f"{graded}; download the submissions and the worksheet again",
+            "Moodle now has other times than those of the graded files. "
+            "Download the submissions and the worksheet again",
+            f"{time}, not {graded}")
+    if why:
+        why, = sources.unless_reviewed(
+            why, f"{upload.student}: the time {time}", work) or [""]
     if not why and is_moodle:
         note(upload, own, late)  # The staff did not enter it.
     return why
