@@ -130,7 +130,7 @@ class Crew:
         with tempfile.NamedTemporaryFile("w", prefix="cv-entry-") as file:
             file.write(_entry_json.dumps(job.entry))
             file.flush()
-            return await self._call(job, [*map(str, job.entry.paths), "--entry", file.name])
+            return await self._call(job, [*map(str, job.entry.paths), "--stored-entry", file.name])
 
     async def _call(self, job: Job, words: Sequence[str]) -> Ended:
         process = await asyncio.create_subprocess_exec(

@@ -5,6 +5,7 @@ import re
 import shutil
 
 from class_results import OWN_CODE, Results, one_lab, one_test
+from classroom import options
 from classroom.results import store
 
 LATE = {"due": "2026-10-01", "zone": "UTC", "percent_a_day": 10}
@@ -41,6 +42,12 @@ class Inputs(Results):
         self.report("--reviewed", code, status=0)
         self.report(status=0)
         return code
+
+    def test_new_options_keep_the_abbreviations_of_older_ones(self):
+        given = options.parser().parse_args(
+            "--b old --en cp1252 --ste --stu ann".split())
+        self.assertEqual((given.beside.name, given.encoding),
+                         ("old", "cp1252"))
 
     def test_every_kind_of_conflict_names_both_files(self):
         self.write("late.json", LATE)
