@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from .notice import Notice, identity_of
@@ -134,6 +135,27 @@ _SUMMARIES: Dict[str, Tuple[str, str]] = {
     "unused-row": ("these rows were not used", "{0}"),
     "text-for-points": ("these cells were not used, because they are not "
                         "numbers", "'{2:.80}' in '{3}' ({0}, line {1})"),
+    "points-without-student": (
+        "these points were not used, because their rows have no name or id",
+        "'{2}' in {0}, line {1}"),
+    "decimal-comma": (
+        "each of these may be one number, or points and a comment. Write a "
+        "decimal point, or add a word to the comment",
+        "'{2},{3}' in {0}, line {1}"),
+    "doubled-override": (
+        "these overrides make the same adjustment, and both were applied. If "
+        "one file replaces the other, remove the old one with --withdraw",
+        "{0} and {1}, for {3}"),
+    "repeated-override": ("these overrides are repeated", "{text}"),
+    "pending-overridden": (
+        "these students are not graded yet, so an override is their grade",
+        "{0}: {1}"),
+    "empty-section": (
+        "no student of these sections has a submission. Check that the "
+        "download has all sections", "'{1}' with {0} students"),
+    "no-sheet": ("these students have no sheet", "{0}: {1}"),
+    "few-questions": ("these students have too few questions",
+                      "{0} has {1} about {3}: {4}"),
     "unclear-free-days": (
         "the free days of these students in an earlier lab were not counted",
         "{0}"),
@@ -162,6 +184,44 @@ _SUMMARIES: Dict[str, Tuple[str, str]] = {
         "the push of these tags gives another late penalty than the commit's "
         "date, and the push decides. To use another time, give it with "
         "--roster", "{0}: committed {1:%F %T}, pushed {2:%F %T}")}
+
+# The same for warnings that class.json stores as text. The pattern's group is
+# what to list.
+_STORED = (
+    (r"(.+) was ignored: it is not a submission",
+     "these files were ignored, because they are not submissions"),
+    (r"(.+) was ignored: it is a symbolic link; .*",
+     "these symbolic links were ignored. Replace each with the file or "
+     "directory itself"),
+    (r"scores\.csv has a submission of (.+), but no clone .*",
+     "scores.csv has a submission of these students, but no clone belongs to "
+     "it. Download the assignment again"))
+_UNREAD_TIMES = "Brightspace's download was not recognized"
+
+
+class _Effect(NamedTuple):
+    """A kind of warning that becomes a sentence of its cause's warning, if
+    that lists all of its students."""
+
+    causes: Tuple[str, ...]  # Their last fact lists their students.
+    sentence: str
+    fact: int                # the one that the sentence lists
+    lists_students: bool = True
+
+
+_EFFECTS = {
+    "untimed": _Effect(
+        ("not-listed", "not-in-gradebook"),
+        "Also, no submission time is known for {}, so they count as on time",
+        0),
+    "time-without-work": _Effect(
+        ("many-missing",), "A submission time is known for {}", 0),
+    "early-download": _Effect(
+        ("many-missing",),
+        "The submissions were graded before the deadline of {}", 0),
+    "empty-section": _Effect(
+        ("many-missing",), "These sections have no submission at all: {}", 1,
+        lists_students=False)}
 
 
 class Grouped(str):
@@ -200,6 +260,10 @@ class _Part(NamedTuple):
 
 def _part(text: str) -> Optional[_Part]:
     if not isinstance(text, Notice):
+        for pattern, summary in _STORED:
+            match = re.fullmatch(pattern, text)
+            if match:
+                return _Part(pattern, summary, match[1])
         return None
     kind, facts = text.kind, text.facts
     if kind == "about":
@@ -217,17 +281,61 @@ def _part(text: str) -> Optional[_Part]:
         all=text.partition(": ")[2].replace("; ", " and ")))
 
 
+def _kind(text: str) -> str:
+    return text.kind if isinstance(text, Notice) else ""
+
+
+def _listed(group: Sequence[str], fact: int) -> List[str]:
+    """The names in one fact of each warning."""
+    names: List[str] = []
+    for text in group:
+        assert isinstance(text, Notice)
+        names += str(text.facts[fact]).split("; ")
+    return names
+
+
+def _explains(cause: str, group: Sequence[str]) -> bool:
+    if cause.startswith(_UNREAD_TIMES):
+        return _kind(group[0]) == "untimed"
+    effect = _EFFECTS[_kind(group[0])]
+    if _kind(cause) not in effect.causes:
+        return False
+    return not effect.lists_students or \
+        set(_listed(group, effect.fact)) <= set(_listed([cause], -1))
+
+
 def by_cause(warnings: Sequence[str]) -> List[List[str]]:
-    """In the order in which each cause first appears."""
+    """In the order in which each cause first appears. A group's effects come
+    after its cause."""
     groups: Dict[object, List[str]] = {}
     for at, text in enumerate(warnings):
         part = _part(text)
         groups.setdefault(part.cause if part else at, []).append(text)
+    for key, group in list(groups.items()):
+        if _kind(group[0]) not in _EFFECTS:
+            continue
+        for other in groups.values():
+            if _explains(other[0], group):
+                other += groups.pop(key)
+                break
     return list(groups.values())
+
+
+def _with_effects(cause: str, effects: Sequence[str]) -> str:
+    students = set(_listed([cause], -1)) if _kind(cause) else set()
+    sentences = [cause]
+    for kind in dict.fromkeys(map(_kind, effects)):
+        names = _listed([text for text in effects if _kind(text) == kind],
+                        _EFFECTS[kind].fact)
+        sentences.append(_EFFECTS[kind].sentence.format(
+            "them" if set(names) == students else "; ".join(names)))
+    return ". ".join(sentences)
 
 
 def joined(group: Sequence[str], ending: str = "") -> str:
     """One of by_cause()'s groups as one warning."""
+    if _kind(group[-1]) in _EFFECTS and _kind(group[0]) not in _EFFECTS:
+        return _with_effects(group[0], group[1:]) + ending
     parts = list(filter(None, map(_part, group)))
     if len(group) == 1 and not (parts and parts[0].cause == "refused"):
         return group[0] + ending

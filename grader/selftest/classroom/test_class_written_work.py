@@ -223,13 +223,79 @@ class Warnings(Uploads):
             f"submission_{at}:\n  :submitters:\n  - :name: s{at}\n"
             f"  :created_at: 2026-10-01 9:00 Z\n  :history:\n  - :id: 1{at}\n"
             "    :created_at: 2026-09-30 9:00 Z\n" for at in (1, 2)))
-        warning, = re.findall("warning: not graded.*",
-                              self.do("d --lab rpc", 1))
+        said = self.do("d --lab rpc", 1)
+        warning, = re.findall("warning: .*", said)
+        self.assertIn("feedback-gradescope.zip was not written", said)
         self.assertRegex(warning, "s1: .*submission_11/.*s2: .*submission_12/")
         self.code("d/submission_11/a.c", 7)
         self.do("d --lab rpc --reviewed " + warning[-7:-1], 1)
         self.assertEqual(self.finals(), ["7", "0"])
         self.assertEqual(text_of("answers/1-rpc/s1.md"), "Forgotten")
+
+    def only_warning(self, line):
+        """Also checks that its codes accept all of it."""
+        warning, = re.findall("warning: .*", self.do(line, 1))
+        options = " ".join(re.findall(r"--reviewed \w+", warning))
+        if options:
+            self.do(f"{line} {options}")
+            self.do(line)
+        return warning
+
+    def test_running_extensions_share_one_warning(self):
+        self.code("d/ann_1_51_a.c", 10)
+        self.write("r.csv", "name,extension\nann,\nbob,2028-01-02\n"
+                            "cy,2028-01-03\n")
+        self.assertRegex(self.only_warning("d --lab rpc --roster r.csv"),
+                         "bob: .*2028-01-02.*; cy: .*2028-01-03")
+
+    def test_an_outdated_table_of_times_is_one_cause(self):
+        self.write("r.csv", "name,submitted\nann,2026-10-01 9:00\n"
+                            "bob,2026-10-01 10:00\n")
+        line = "d --lab rpc --roster r.csv"
+        for score in 5, 9:
+            for name in "ann_1", "bob_2":
+                self.code(f"d/{name}_assignsubmission_file/a.c", score)
+            if score == 5:
+                self.do(line)
+        self.assertRegex(self.only_warning(line),
+                         "not graded yet.*ann .*09:00.*bob .*10:00")
+        self.assertEqual(self.finals(), ["9", "9"])
+
+    def test_ignored_files_share_one_warning(self):
+        self.code("d/ann_1_51_a.c", 10)
+        for name in "Thumbs.db", "notes.txt":
+            self.write(f"d/{name}", "x")
+        self.assertIn("Thumbs.db; notes.txt", self.only_warning("d --lab rpc"))
+
+    def test_points_without_students_share_one_warning(self):
+        self.code("d/ann_1_51_a.c", 10)
+        self.write("m.csv", "name,Style (5)\nann,4\n,3\n,2\n")
+        self.assertRegex(self.only_warning("d --lab rpc --manual m.csv"),
+                         "line 3; .*line 4")
+
+    def test_missing_sections_are_part_of_the_missing_work(self):
+        self.code("d/s0_0_50_a.c", 10)
+        self.write("b.csv", "Student,ID,Section,Lab (5)\n" + "".join(
+            f"s{at},{at},{section},\n" for at, section in enumerate("ABBCC")))
+        self.assertRegex(
+            self.only_warning("d --lab rpc --canvas b.csv --column Lab"),
+            "4 of 5 students have no work.*at all: B; C")
+
+    def test_a_missing_time_is_part_of_its_cause(self):
+        self.write("r.csv", "name,submitted\nann,2026-10-01 9:00\n")
+        for name in "d/ann", "d/bob", "e/7-5 - Ann Alder - 01-10-2026 1022":
+            self.code(f"{name}/a.c", 5)
+        self.assertRegex(self.only_warning("d --lab rpc --roster r.csv"),
+                         "not listed in r.csv: bob. Also, no submission time")
+        self.assertRegex(self.only_warning("e --lab rpc --out r"),
+                         "not recognized.* no submission time")
+
+    def test_a_missing_time_of_a_listed_student_is_another_cause(self):
+        self.write("r.csv", "name\nann\n")
+        for name in "ann", "bob":
+            self.code(f"d/{name}/a.c", 5)
+        said = self.do("d --lab rpc --roster r.csv", 1)
+        self.assertEqual(said.count("warning: "), 2)
 
     def test_an_attempt_to_fetch_is_named_by_its_time_if_it_has_one(self):
         self.put_file("d/submission_1/answers.md", "Forgotten")
