@@ -66,6 +66,8 @@ def read(path: pathlib.Path, users: Container[str] = ()) -> Optional[Reading]:
         return min(found, key=lambda each: abs(math.log(each.upload / usual))
                    if each.upload else _USUAL_DISTANCE)
     first, *others = [each for each in found if each.name]
+    if not found[0].name and 0 < first.upload < found[0].upload:
+        return found[0]  # A file's id is rarely lower than its user's.
     if not others:
         return first
     second = others[0]

@@ -24,12 +24,11 @@ from .drops import FORMER
 from .identity import (Index, bare_name, label, name_keys, names_of, number_of,
                        platform_of, words_of)
 from .matching import match
-from .people import CANVAS, MOODLE, PLAIN, Person, Roster
+from .people import _TEST_STUDENT, CANVAS, MOODLE, PLAIN, Person, Roster
 
 ABSENT = "nothing was submitted"
 _KEPT = ("name", "line", "number", "ids", "when", "until", "group", "label",
          "id_columns")
-_TEST_STUDENT = "Student, Test"  # in every Canvas gradebook
 _EARLIER = " (earlier version)"
 
 

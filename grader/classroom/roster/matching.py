@@ -138,10 +138,17 @@ class _Matcher:
         if self._roster.kind != MOODLE or any(
                 person.group for person in self._roster.people):
             return False
-        return any(
-            self._numbers.get(number_of(row), set())
-            & self._index.by_name(bare_name(row)) for row in graded
-            if platform_of(row) == MOODLE and row.meta.get("submission"))
+        confirmed: Set[int] = set()  # rows with a submission's number and name
+        contradicted: Set[int] = set()  # with its name, but another number
+        for row in graded:
+            if platform_of(row) == MOODLE and row.meta.get("submission"):
+                named = self._index.by_name(bare_name(row))
+                same = named & self._numbers.get(number_of(row), set())
+                confirmed |= same
+                if not same:
+                    contradicted |= named
+        # A student may have taken the name of a confirmed namesake.
+        return bool(confirmed) and contradicted <= confirmed
 
     def members(self, one: Graded) -> Set[int]:
         """The members, if this is the submission of a Moodle group. Its number

@@ -57,6 +57,13 @@ class Renames(IntakeClass):
         self.assertEqual(sorted(os.listdir("rpc-results/students")),
                          ["101", "102", "3-103"])
 
+    def test_every_file_may_lack_a_name_and_start_with_a_number(self):
+        for name in "101_7001_1_a.c", "102_7002_1_2_a.c", "3_103_7003_1_a.c":
+            self.code(f"d/{name}", 5)
+        self.do("d --lab rpc")
+        self.assertEqual(sorted(os.listdir("rpc-results/students")),
+                         ["101", "102", "3-103"])
+
     def test_an_email_address_outweighs_a_mistyped_number(self):
         self.gradescope("d1", 1, 5, ("Ann", "2", "ann@x.edu"))
         self.do("d1 --lab rpc")
@@ -73,6 +80,25 @@ class Renames(IntakeClass):
         for _ in range(2):
             self.do("d --lab rpc")
             self.assertEqual(self.rows(), {"Ann": "5", "Bob": "9"})
+
+    def test_a_placeholder_joins_no_partners_and_no_anonymous_students(self):
+        for at, teams in enumerate((
+                [[("Ann", "1"), ("Bob", "2")]],
+                [[("Ann", "1")], [("Bob", "2")], [("Cy", "")]],
+                [[("Anon", "1")], [("Anon", "2")], [("Anon", "3")]])):
+            for number, team in enumerate(teams, 1):
+                self.gradescope(f"d{at}", number, 5, *(
+                    (name, sid, "hidden@x.edu") for name, sid in team))
+            self.do(f"d{at} --lab rpc --out r{at}")
+            self.assertEqual(len(self.table(f"r{at}/marks.csv", "student")),
+                             sum(map(len, teams)), teams)
+
+    def test_a_gradebook_has_only_one_test_student(self):
+        self.write("book.csv", GRADEBOOK + (
+            f'"Alder, Ann",101,{"a1" * 20},A,\n"Student, Test",999,t,A,\n'))
+        self.code("d/alderann_101_7001_a.c", 7)
+        self.do("d --lab rpc --canvas book.csv --column Lab")
+        self.assertEqual(self.finals(), ["7"])
 
     def test_students_may_have_digests_for_logins(self):
         self.write("book.csv", GRADEBOOK + (
@@ -158,6 +184,12 @@ class Downloads(IntakeClass):
             "<Numeric MaxPoints:20 Weight:5>,End-of-Line Indicator\n"
             "#41001,#ann,Alder,Ann,18,#\n#41002,#bob,Birch,Bob,8,#\n")
 
+    def test_a_student_may_be_added_to_brightspaces_list_by_hand(self):
+        self.code("d/7-5 - Ann Alder - Oct 1, 2026 1022 AM/a.c", 4)
+        self.write("book.csv", BRIGHTSPACE + ",cy,,,,,\n")
+        self.do("d --lab rpc --roster book.csv", 1)
+        self.assertEqual(self.finals(), ["4", "0", "0"])
+
     def test_an_ambiguous_date_from_brightspace_is_named(self):
         self.code("d/7-5 - Ann Alder - 01-10-2026 1022/a.c", 4)
         self.assertIn("may be 10 January or 01 October",
@@ -195,6 +227,18 @@ class Downloads(IntakeClass):
         self.write("w.csv", text.replace(",s1,", ",Ann Oak,"))
         self.do("--report rpc-results --moodle w.csv")
         self.assertEqual(self.finals(), ["10", "10"])
+
+    def test_one_equal_number_does_not_outweigh_the_names(self):
+        self.moodle(("Submitted", "01 9:00"), ("Submitted", "02 9:00"),
+                    ("Submitted", "03 9:00"))
+        text = pathlib.Path("w.csv").read_text()
+        self.write("w.csv", text.replace("1,s1", "2,s1").replace("2,s2",
+                                                                 "1,s2"))
+        self.do("d --lab rpc --moodle w.csv --out r", None)
+        self.assertEqual(
+            {name: row["Grade"] for name, row in
+             self.table("r/moodle.csv", "Full name").items()},
+            {"s0": "10", "s1": "9", "s2": "8"})
 
     def test_moodles_status_reveals_another_time_zone(self):
         statuses = ("Submitted - - ", "Submitted - 22 hours late",
