@@ -154,8 +154,7 @@ _SUMMARIES: Dict[str, Tuple[str, str]] = {
         "no student of these sections has a submission. Check that the "
         "download has all sections", "'{1}' with {0} students"),
     "no-sheet": ("these students have no sheet", "{0}: {1}"),
-    "few-questions": ("these students have too few questions",
-                      "{0} has {1} about {3}: {4}"),
+    "few-questions": ("these sheets have too few questions", "{text}"),
     "unclear-free-days": (
         "the free days of these students in an earlier lab were not counted",
         "{0}"),
@@ -220,7 +219,7 @@ _EFFECTS = {
         ("many-missing",),
         "The submissions were graded before the deadline of {}", 0),
     "empty-section": _Effect(
-        ("many-missing",), "These sections have no submission at all: {}", 1,
+        ("many-missing",), "Nobody in section {} has a submission", 1,
         lists_students=False)}
 
 
@@ -325,10 +324,14 @@ def _with_effects(cause: str, effects: Sequence[str]) -> str:
     students = set(_listed([cause], -1)) if _kind(cause) else set()
     sentences = [cause]
     for kind in dict.fromkeys(map(_kind, effects)):
+        effect = _EFFECTS[kind]
         names = _listed([text for text in effects if _kind(text) == kind],
-                        _EFFECTS[kind].fact)
-        sentences.append(_EFFECTS[kind].sentence.format(
-            "them" if set(names) == students else "; ".join(names)))
+                        effect.fact)
+        if not effect.lists_students:
+            listing = " or ".join(f"'{name}'" for name in names)
+        else:
+            listing = "them" if set(names) == students else "; ".join(names)
+        sentences.append(effect.sentence.format(listing))
     return ". ".join(sentences)
 
 

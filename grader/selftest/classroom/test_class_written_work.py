@@ -279,7 +279,7 @@ class Warnings(Uploads):
             f"s{at},{at},{section},\n" for at, section in enumerate("ABBCC")))
         self.assertRegex(
             self.only_warning("d --lab rpc --canvas b.csv --column Lab"),
-            "4 of 5 students have no work.*at all: B; C")
+            "4 of 5 students have no work.*section 'B' or 'C'")
 
     def test_a_missing_time_is_part_of_its_cause(self):
         self.write("r.csv", "name,submitted\nann,2026-10-01 9:00\n")

@@ -86,5 +86,6 @@ class Interviews(Results):
     def test_the_search_stops_at_its_time_limit(self):
         with mock.patch.object(command, "CPU_LIMIT_S", 0):
             said = self.interviews()
-        self.assertIn("ann: the search was stopped", said)
+        self.assertRegex(said, "the search was stopped.*: ann; bob ")
         self.assertIn("ann has 0 questions about election", said)
+        self.assertEqual(said.count("warning: "), 3, said)
