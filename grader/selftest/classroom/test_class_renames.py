@@ -229,8 +229,9 @@ class Downloads(IntakeClass):
         self.assertEqual(self.finals(), ["10", "10"])
 
     def test_one_equal_number_does_not_outweigh_the_names(self):
-        self.moodle(("Submitted", "01 9:00"), ("Submitted", "02 9:00"),
-                    ("Submitted", "03 9:00"))
+        self.moodle(*[("Submitted", "01 9:00")] * 3)
+        for at in 1, 2:
+            self.code(f"d/s{at}_{at}_assignsubmission_file/a.c", 10 - at)
         text = pathlib.Path("w.csv").read_text()
         self.write("w.csv", text.replace("1,s1", "2,s1").replace("2,s2",
                                                                  "1,s2"))
