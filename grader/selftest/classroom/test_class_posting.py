@@ -103,6 +103,13 @@ class Pending(Class):
         self.write("class.json", {"expected": facts, "submissions": {
             name: one["submission"] for name, one in facts.items()}})
 
+    def test_a_pending_cell_gets_a_warning_only_if_it_has_an_old_grade(self):
+        self.post()
+        self.assertIn("their cells in Canvas stay empty", self.said)
+        self.assertNotIn("were not changed", self.said)
+        self.assertEqual(self.post(("", "4", "")), ["8", "4", ""])
+        self.assertIn("their cells in Canvas were not changed", self.said)
+
     def test_nothing_is_posted_for_a_missing_or_outdated_result(self):
         self.assertEqual(self.post(), ["8", "", ""])
         self.assertIn("Birch, Bob (2): the results are for an earlier "

@@ -37,27 +37,29 @@ for seed in range(first, first + count):
 
 
 class Batches(unittest.TestCase):
-    def search(self, fates):
+    def search(self, fates, takes_turns=True):
         """Runs seeds 1 to 6 on three cores. Returns the seed that fails."""
-        self.first_seeds = []
+        self.first_seeds, self.children = [], []
         self.loops = Loops()
         self.addCleanup(os.close, self.loops.read_fd)
         self.addCleanup(os.close, self.loops.write_fd)
         self.explorer = explore.Explorer(mock.Mock(
             seed=1, seeds=6, processes=False,
-            sandbox=mock.MagicMock(status=int, __bool__=lambda _: False)))
+            sandbox=mock.MagicMock(status=int, is_monitored=False,
+                                   __bool__=lambda _: False)))
 
         def start(command, seed, *args, **how):
             self.first_seeds.append(int(seed.partition("=")[2]))
-            return subprocess.Popen(
+            self.children.append(subprocess.Popen(
                 [sys.executable, "-c", SIMULATOR, repr(fates), seed, *args],
-                stdout=subprocess.PIPE, **how)
+                stdout=subprocess.PIPE, **how))
+            return self.children[-1]
 
         with mock.patch.object(explore, "usable_cpus", lambda: 3), \
                 mock.patch.object(self.explorer, "_start", start), \
                 mock.patch.object(_long_upcalls, "notice_fd",
                                   self.loops.write_fd), \
-                _long_upcalls.taking_turns(True):
+                _long_upcalls.taking_turns(takes_turns):
             found = self.explorer.search()
         return found and found.seed
 
@@ -78,3 +80,9 @@ class Batches(unittest.TestCase):
         self.assertEqual(self.first_seeds, [1, 3, 5, 3, 5])
         self.assertEqual(list(self.explorer.hashes), [1, 2, 3, 4, 5, 6])
         self.assertEqual(self.explorer.tried, 6)
+
+    def test_no_batch_outlives_the_search(self):
+        for takes_turns in True, False:
+            self.assertEqual(self.search({1: "fails"}, takes_turns), 1)
+            self.assertEqual([child.returncode is not None
+                              for child in self.children], [True] * 3)

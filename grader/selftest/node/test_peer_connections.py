@@ -10,6 +10,7 @@ import socket
 import struct
 import subprocess
 import tempfile
+import time
 import unittest
 
 from cluster_bench import Launcher
@@ -156,7 +157,8 @@ class Keepalive(WithNode):
             stream.sendall(data[:cut])
             data = data[cut:]
         answered = []
-        while len(answered) < 300:
+        limit_s = time.monotonic() + LIMIT_S  # The host's PINGs never end.
+        while len(answered) < 300 and time.monotonic() < limit_s:
             kind, _, call = read_frame(stream)
             if kind == PONG:
                 answered.append(call)
