@@ -311,6 +311,9 @@ class Older(Results):
     def test_kit_1_14(self):
         self.check_term("86b2c110")
 
+    def test_kit_1_15(self):
+        self.check_term("15227f28")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 
