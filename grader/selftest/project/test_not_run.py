@@ -72,6 +72,19 @@ class NotRun(unittest.TestCase):
                 (done.stdout.splitlines()[-1:], done.returncode),
                 ([summary], int(body != "pass")), done.stderr)
 
+    def test_a_directory_says_how_many_slow_files_it_leaves_out(self):
+        def left_out(*arguments):
+            return runner.left_out(runner.options().parse_args(arguments))
+
+        slow = chosen("--slow", "sim/")
+        self.assertEqual(left_out("sim/"), [
+            f"{len(slow)} slow files in sim/; to include them, use "
+            'ARGS="--all sim/"'])
+        self.assertRegex(left_out("sim/", slow[0].stem)[0],
+                         f"^{len(slow) - 1} slow")
+        for arguments in ("--all", "sim/"), ("--slow", "sim/"), ("docs",), ():
+            self.assertEqual(left_out(*arguments), [])
+
     def test_a_method_is_selected_and_an_empty_selection_fails(self):
         path, method = pathlib.Path(__file__), self._testMethodName
         for member in method, f"NotRun.{method}":
