@@ -13,11 +13,11 @@ import tarfile
 
 import downloads
 from class_results import Results
-from full_run import IS_FULL
+from full_run import IS_FULL, only_in_full_run
 from paths import ROOT, SUPPORT
 from previous_kit import WITH_COURSE_FILES
 
-SLOW = 60
+SLOW = 45
 GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
              "    Points Possible,,,,2.00\n"
              '"Alder, Ada",4711,aa,A,{}\n"Birch, Bob",4712,bb,A,{}\n')
@@ -281,30 +281,37 @@ class Older(Results):
     def test_kit_1_4(self):
         self.check_term("d18e70f2")
 
+    @only_in_full_run
     def test_kit_1_5(self):
         self.check_term("354719f2")
 
+    @only_in_full_run
     def test_kit_1_6(self):
         self.check_term("0bcb6f6b")
 
+    @only_in_full_run
     def test_kit_1_7(self):
         self.check_term("06caabf1")
 
     def test_kit_1_8(self):
         self.check_term("b101a9b6")
 
+    @only_in_full_run
     def test_kit_1_9(self):
         self.check_term("f63cac10")
 
+    @only_in_full_run
     def test_kit_1_10(self):
         self.check_term("4a2b07ea")
 
+    @only_in_full_run
     def test_kit_1_11(self):
         self.check_term("ace6937f")
 
     def test_kit_1_12(self):
         self.check_term("809f47b1")
 
+    @only_in_full_run
     def test_kit_1_13(self):
         self.check_term("fa8d7a63")
 

@@ -19,16 +19,15 @@ from conclave.reports.report import Report
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 65
+SLOW = 45
 HABITS = pathlib.Path(__file__).with_name("habits")
 LABS = {"election": "2-election", "replication": "3-replication",
         "persistence": "4-persistence", "kv": "5-kv"}
 OWN_DESIGNS = ("election", "replication", "kv")
 SEEDS = range(5 if IS_FULL else 1)
 SAMPLE = ("vote-reply-has-earlier-term", "heartbeat-clears-vote",
-          "success-means-all-entries", "commits-old-terms", "no-no-op",
-          "new-term-declines-chunk", "one-image",
-          "write-has-rpc-timeout", "old-request-is-a-repeat", "wrong-sum")
+          "commits-old-terms", "no-no-op", "one-image",
+          "old-request-is-a-repeat")
 
 
 def habits_of(lab):

@@ -7,6 +7,6 @@ from graded import complaints
 
 class Reference(unittest.TestCase):
     def test_has_full_marks(self):
-        """With few seeds. test_reference_real.py runs all, and all labs."""
+        """With few seeds. test_reference_real.py runs more, and all labs."""
         self.assertEqual(complaints("--solution", "--world", "sim", "--seeds",
                                     "2", labs=()), [])

@@ -1,8 +1,8 @@
 """The reference has full marks in both worlds, and under sanitizers; skeletons
 that somebody has begun give nothing, quietly.
 
-CI gives the electives a tenth of their seeds, and takes a few labs for the
-sanitizers and the skeletons.
+CI gives the core labs a quarter of their seeds and the electives a twentieth,
+and takes a few labs for the sanitizers and the skeletons.
 """
 
 import pathlib
@@ -14,16 +14,17 @@ import unittest
 from full_run import IS_FULL
 from graded import LABS, ROOT, complaints, results
 
-SLOW = 165
+SLOW = 145
 REQUIRED = "rpc", "election", "replication", "persistence", "kv"
 
 
 class Thorough(unittest.TestCase):
-    def test_reference_with_all_seeds_in_both_modes(self):
-        self.assertEqual(complaints("--solution", labs=REQUIRED), [])
+    def test_core_labs_in_both_modes(self):
+        seeds = [] if IS_FULL else ["--seeds", "25%"]
+        self.assertEqual(complaints("--solution", *seeds, labs=REQUIRED), [])
 
     def test_electives_in_both_modes(self):
-        seeds = [] if IS_FULL else ["--seeds", "10%"]
+        seeds = [] if IS_FULL else ["--seeds", "5%"]
         labs = [lab for lab in LABS if lab not in REQUIRED]
         self.assertEqual(complaints("--solution", *seeds, labs=labs), [])
 

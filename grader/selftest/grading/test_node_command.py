@@ -11,10 +11,10 @@ import tempfile
 import unittest
 
 import sim_world
-from full_run import only_in_full_run
+from full_run import IS_FULL, only_in_full_run
 from paths import ROOT
 
-SLOW = 60
+SLOW = 45
 NODE = ROOT / "solution" / "python-node"
 
 
@@ -55,11 +55,16 @@ class CorrectNodes(NodeCase):
             self.assertEqual(lab["max_score"],
                              sum(test["score"] for test in lab["tests"]))
 
-    def test_the_python_node_passes_labs_2_and_3(self):
-        output, result = self.grade("election", "replication", "--node",
-                                    self.node())
+    def test_the_python_node_passes_lab_2(self):
+        output, result = self.grade("election", "--node", self.node())
         self.assert_only_simulator_tests_are_left_out(result, 35)
         self.assertRegex(output, r"(?s)Not applicable.*election/swarm")
+
+    def test_the_python_node_passes_lab_3(self):
+        part = "replication" if IS_FULL else "replication/A"
+        _, result = self.grade(part, "--node", self.node())
+        least = 35 if IS_FULL else 10
+        self.assert_only_simulator_tests_are_left_out(result, least)
 
     @only_in_full_run
     def test_the_reference_solution_passes_lab_5(self):

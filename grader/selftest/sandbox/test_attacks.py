@@ -15,7 +15,7 @@ attack() is called as the node starts. Its comment says what it rests on:
     Slow: yes, if it takes long to be noticed
 
 The full run tries each attack at every level that official grading
-accepts; otherwise each meets one of them, in turn.
+accepts. CI tries a fixed half of the attacks, each at one level, in turn.
 """
 
 import hashlib
@@ -30,10 +30,10 @@ import tempfile
 import unittest
 from dataclasses import dataclass
 
-from full_run import IS_FULL
+from full_run import IS_FULL, fixed_sample
 from paths import ROOT, SELFTEST
 
-SLOW = 115
+SLOW = 65
 
 from conclave.course import discover
 from conclave.processes import reaper, sandbox, sandbox_probe
@@ -249,6 +249,8 @@ def _method(number, attack):
     return test
 
 
-for _number, _path in enumerate(sorted(FOLDER.glob("*.c"))):
-    _attack = Attack.read(_path)
+_NAMES = sorted(path.name for path in FOLDER.glob("*.c"))
+_SAMPLE = _NAMES if IS_FULL else fixed_sample(_NAMES, len(_NAMES) // 2)
+for _name in _SAMPLE:
+    _number, _attack = _NAMES.index(_name), Attack.read(FOLDER / _name)
     setattr(Attacks, f"test_{_attack.name}", _method(_number, _attack))
