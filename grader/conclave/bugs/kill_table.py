@@ -144,14 +144,14 @@ def _also(catch: Catch) -> str:
 
 
 def cost(trials: Sequence[Trial], results: Sequence[TestResult],
-         safety_percent: int = 0) -> int:
+         safety_percent: int = 0, has_floor: bool = False) -> int:
     """The points that a student would lose."""
-    score = score_of(trials, results, safety_percent)
+    score = score_of(trials, results, safety_percent, has_floor)
     return int(score.max_score - score.score)
 
 
 def score_of(trials: Sequence[Trial], results: Sequence[TestResult],
-             safety_percent: int) -> scoring.Score:
+             safety_percent: int, has_floor: bool = False) -> scoring.Score:
     """Every test has a result here, but a grade does not run a test whose
     prerequisite has failed."""
     outcomes = {result.name: scoring.outcome_of(result.as_json()) for result in results}
@@ -162,4 +162,4 @@ def score_of(trials: Sequence[Trial], results: Sequence[TestResult],
                for outcome in needed):
             outcomes[trial.name] = outcomes[trial.name]._replace(
                 status=FAILED, held=False, earned=0, violated="", safety=trial.spec.safety)
-    return scoring.score(outcomes.values(), safety_percent)
+    return scoring.score(outcomes.values(), safety_percent, has_floor=has_floor)

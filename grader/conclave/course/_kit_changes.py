@@ -87,6 +87,8 @@ class Change(enum.Enum):
         "Earlier kits list all of Raft's safety rules in every Raft lab.")
     ANY_NEW_TEST_PAYS = "1.15", (
         "In kit 1.14, a step without a new test follows its neighbor.")
+    SAFETY_FLOOR = "1.16", (
+        "In kit 1.15, an elective's deduction also lowers a low score.")
 
     def __init__(self, first_kit: str, reason: str) -> None:
         self.first_kit = first_kit
