@@ -7,7 +7,8 @@
   time      checks that each step's check fails before it in 10 CPU seconds
   guess     proposes a step for each seeded bug that has none
   mutate    plants bugs and mistakes at their steps, beside a control
-  variants  runs the checks without points on the correct variants
+  variants  runs the checks without points on the correct variants; those of
+            optional steps only if STEPS is given
   unsafe    checks that each unsafe seeded bug loses the share for safety, in
             the solution with only the required steps, or those up to STEPS
   record    records at which steps the solution still fails each test;
@@ -213,7 +214,8 @@ class Commands:
         folder = self._cuts.lab.name
         checks = [test for one in self._steps
                   for test in self._checker.tests[one.label]
-                  if not test.graded and not one.optional]
+                  if not test.graded
+                  and (self._options.steps or not one.optional)]
         for path in sorted(ROOT.glob(f"solution/right/{folder}/*.patch")):
             variant = planted.load_design(path)
             if planted.is_below(variant) or not self._is_named(path.stem):
