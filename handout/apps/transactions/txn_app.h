@@ -48,7 +48,7 @@ const struct machine *txn_machine(void);
 /* txn_ask.c: prepares await_lock. */
 void txn_ask_start(void);
 
-/* txn_ask.c: await_shard, for a request that already has its lane. */
+/* txn_route.c: await_shard, for a request that already has its lane. */
 int await_txn_request(const struct txn_request *request, struct buf *answer);
 
 /* txn_front.c: what clients ask waits for locks, and may need a transaction. */

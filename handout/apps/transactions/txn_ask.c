@@ -1,69 +1,15 @@
 /*
  * txn_ask.c - how transactions reach shards, and wait for locks; see
  * transactions.h.
- *
- *     await_shard --> the group that has the shard by the map, as seen last
- *          ^              |
- *          |              +-- an answer: done
- *          +-- "not here", or nothing for a while: the map is looked at again,
- *              and the other group of a shard on its way is asked, too
  */
 #include "co.h"
 #include "event.h"
 #include "node.h"
-#include "sharding_app.h"
 #include "txn_app.h"
 #include "txn_claims.h"
 #include "txn_queue.h"
 
-#define PAUSE_MS 5    /* between two looks for a shard */
-#define LOOK_MS  2000 /* a group that is silent for so long may have no shards */
-
-#define MAX_LOOK_MS 16000 /* LOOK_MS doubles, in case the group is only slow */
-#define RESEND_MS   100 /* the least time between two Prepares that are queued */
-
-/* Asks one group. Whether it has the shard, and has answered. */
-static bool await_holder(int group, struct bytes entry, uint32_t *look_ms,
-                         struct buf *answer)
-{
-    struct buf told = {0};
-    struct cancel scope;
-
-    cancel_open(&scope);
-    cancel_after(&scope, *look_ms);
-    int outcome = await_group(group, entry, &told);
-    cancel_close(&scope);
-    if (outcome != OK && *look_ms < MAX_LOOK_MS)
-        *look_ms *= 2;
-    struct wire_in in = wire_in(buf_span(&told));
-    bool is_here = outcome == OK && get_bool(&in);
-    if (is_here)
-        put_bytes(answer, get_rest(&in));
-    buf_free(&told);
-    return is_here;
-}
-
-int await_txn_request(const struct txn_request *request, struct buf *answer)
-{
-    int shard = request->step.shard;
-    struct shard_map map = *known_map();
-    int group = map.to[shard];
-    uint32_t look_ms = LOOK_MS;
-    struct buf entry = {0};
-    uint64_t version;
-    int outcome = OK;
-
-    put_txn_request(&entry, request);
-    while (outcome == OK &&
-           !await_holder(group, buf_span(&entry), &look_ms, answer)) {
-        outcome = await_sleep(PAUSE_MS);
-        if (outcome == OK)
-            outcome = await_map(&map, &version);
-        group = group == map.to[shard] ? map.from[shard] : map.to[shard];
-    }
-    buf_free(&entry);
-    return outcome == OK ? OK : CANCELLED;
-}
+#define RESEND_MS 100 /* the least time between two Prepares that are queued */
 
 int await_shard(const struct txn_entry *step, struct buf *answer)
 {

@@ -11,6 +11,8 @@
  *     TXN END shard counter writer COMMIT     COMMITTED or ABORTED: what has
  *     TXN END shard counter writer ABORT      become of it
  *     TXN FORGET shard counter writer         OK
+ *     TXN ROUTE shard [WITHIN ms]             OK once the lab's await_txn_route
+ *                                             has reached the shard
  *     TXN RECENT                              see txn_status.c
  *     TXN STORED key                          this node's copy, even if locked
  *
@@ -25,6 +27,7 @@
 #include "client_table.h"
 #include "kv_ask.h"
 #include "kv_pairs.h"
+#include "routing.h"
 #include "sharding_app.h"
 #include "txn_app.h"
 #include "txn_lanes.h"
@@ -218,6 +221,50 @@ static void forget(struct client_request *request)
     buf_free(&answer);
 }
 
+/* ---- ROUTE --------------------------------------------------------------- */
+
+/* Routes an abort of the ID {0}. No transaction has that ID, so the step changes
+ * nothing, and its answer is one byte. */
+static void await_probe(int shard, struct buf *out)
+{
+    static const uint8_t earlier = 0xa5; /* already in the caller's buffer */
+    struct buf entry = {0};
+    struct buf answer = {0};
+
+    put_txn_entry(&entry, &(struct txn_entry){.act = TXN_END, .shard = shard});
+    put_u8(&answer, earlier);
+    int outcome = await_txn_route(shard, buf_span(&entry), &answer);
+    if (outcome == ROUTE_UNWRITTEN)
+        resp_error(out, "ERR this node was built without the optional step "
+                        "transactions/15");
+    else if (outcome == CANCELLED)
+        resp_error(out, "LOST the shard has not answered");
+    else if (outcome != OK)
+        resp_error(out, "ERR await_txn_route returned %d, not OK or CANCELLED",
+                   outcome);
+    else if (answer.len != 2 || answer.data[0] != earlier)
+        resp_error(out, "ERR await_txn_route returned OK, but has not appended "
+                        "exactly one answer to its buffer");
+    else
+        resp_simple(out, "OK");
+    buf_free(&answer);
+    buf_free(&entry);
+}
+
+static void route(struct client_request *request)
+{
+    struct cancel scope;
+    uint64_t shard;
+
+    if (open_within(request, 3, &scope) == 3 &&
+        word_to_uint(request->argv[2], &shard) == OK && shard < SHARDS)
+        await_probe((int)shard, request->reply);
+    else
+        resp_error(request->reply, "ERR TXN ROUTE takes a shard from 0 to 15, "
+                                   "and optionally WITHIN ms");
+    cancel_close(&scope);
+}
+
 /* ---- TRANSFER ------------------------------------------------------------ */
 
 #define TRANSFER_USAGE "ERR TXN TRANSFER amount from to [WITHIN ms]"
@@ -288,6 +335,7 @@ static const struct client_part parts[] = {{"end", 6, 6, end},
                                            {"forget", 5, 5, forget},
                                            {"prepare", 7, 0, prepare},
                                            {"recent", 2, 2, txn_status_put},
+                                           {"route", 3, 5, route},
                                            {"stored", 3, 3, stored},
                                            {"transfer", 5, 7, transfer},
                                            {0}};

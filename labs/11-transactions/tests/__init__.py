@@ -11,9 +11,9 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (_cancelled_steps, _coordinator_steps, _steps, rules, at_once,
-               cancelled, cluster, coordinator, deaths, orders, progress,
-               shard)
+from . import (_cancelled_steps, _coordinator_steps, _routing, _steps, rules,
+               at_once, cancelled, cluster, coordinator, deaths, orders,
+               progress, shard)
 from .messages import MESSAGES
 
 LAB = Lab(
@@ -27,4 +27,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (shard, orders, coordinator, deaths, cancelled, at_once, progress,
-         cluster, _steps, _coordinator_steps, _cancelled_steps)
+         cluster, _steps, _coordinator_steps, _cancelled_steps, _routing)
