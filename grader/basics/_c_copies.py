@@ -22,9 +22,9 @@ def is_unusable(path: str, original: str) -> bool:
         os.path.basename(path).replace(pathlib.Path(original).stem, "", 1)))
     if symbols is None:
         # If the file is new work, its author must see the compiler's error.
-        lines = set(_content(original).splitlines())
-        shared = lines.intersection(content.splitlines())
-        return says_copy or 2 * len(shared) > len(lines)
+        ours, theirs = _own_lines(content), _own_lines(_content(original))
+        return says_copy or \
+            2 * len(ours & theirs) > min(len(ours), len(theirs))
     others = [original]
     if says_copy:  # Its code may have moved, or be in an earlier backup too.
         parent = os.path.dirname(path)
@@ -37,6 +37,11 @@ def is_unusable(path: str, original: str) -> bool:
                     others.append(other)
     return any(symbols.intersection(_defined(other, _content(other)) or ())
                for other in others)
+
+
+def _own_lines(content: bytes) -> FrozenSet[bytes]:
+    """Unrelated files also share braces and #include lines."""
+    return frozenset(re.findall(rb"(?m)^ *([^#\s].{3,}\S)", content))
 
 
 def _content(path: str) -> bytes:

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from typing import Dict, List, NamedTuple, Sequence, Tuple
+from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 # A compiler cache would hide the build. A student sets none of these.
 _UNSET = ("MAKEFLAGS", "MAKELEVEL", "ARGS", "BUILD", "FLAVOUR",
@@ -20,6 +20,7 @@ _UNSET = ("MAKEFLAGS", "MAKELEVEL", "ARGS", "BUILD", "FLAVOUR",
 ENVIRONMENT = {**{name: value for name, value in os.environ.items()
                   if name not in _UNSET and not name.startswith("CONCLAVE_")},
                "CCACHE_DISABLE": "1", "CONCLAVE_COURSE": ""}
+_IDLE_S = 0.5
 _PERF = "perf", "stat", "-x;", "-e", "task-clock"
 
 
@@ -74,17 +75,25 @@ def _timed_in_sandbox(command: Sequence[str], directory: pathlib.Path
     return times._replace(cpu_s=cpu_ms / 1000)
 
 
-def until(pattern: str, command: Sequence[str], directory: pathlib.Path
-          ) -> Tuple[Times, str]:
-    """Also returns the line."""
+def until(pattern: str, command: Sequence[str], directory: pathlib.Path,
+          order: Optional[str] = None) -> Tuple[Times, str]:
+    """Also returns the line. With an `order`, the clock starts when the
+    command is idle and receives that input."""
     with _start(command, directory) as process:
         assert process.stdin is not None and process.stdout is not None
+        idle_s = 0.0
+        while order is not None:
+            time.sleep(_IDLE_S)
+            before_s, idle_s = idle_s, _tree_cpu_s(process.pid)
+            if before_s == idle_s:
+                process.stdin.write(order)
+                break
         process.stdin.close()
         began, line = time.monotonic(), ""
         for line in process.stdout:
             if re.match(pattern, line):
                 times = Times(time.monotonic() - began,
-                              _tree_cpu_s(process.pid))
+                              _tree_cpu_s(process.pid) - idle_s)
                 process.send_signal(signal.SIGTERM)
                 process.stdout.read()
                 return times, line

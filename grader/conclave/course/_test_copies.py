@@ -7,18 +7,12 @@ nothing imports it, does its name matter: it then gets a note, not an error.
 from __future__ import annotations
 
 import pathlib
-from typing import Dict, List, NamedTuple
+from typing import Dict
 
 from basics import strays
 
-
-class Ignored(NamedTuple):
-    path: pathlib.Path
-    original: str  # of the file, or of a directory that contains it
-    problem: str   # the error that a file with another name would have caused
-
-
-_ignored: Dict[pathlib.Path, Ignored] = {}
+# The error that each file would have caused with another name.
+_ignored: Dict[pathlib.Path, str] = {}
 
 
 def original_of(path: pathlib.Path, top: pathlib.Path) -> str:
@@ -35,16 +29,20 @@ def ignore(path: pathlib.Path, top: pathlib.Path, problem: str) -> bool:
     """Whether an unusable file is named like a copy. If so, it gets a note."""
     original = original_of(path, top)
     if original:
-        _ignored[path.absolute()] = Ignored(path, original, problem)
+        note(path, problem)
     return bool(original)
 
 
-def below(top: pathlib.Path) -> List[Ignored]:
-    return [ignored for path, ignored in _ignored.items()
-            if top.absolute() in path.parents]
+def note(path: pathlib.Path, problem: str) -> None:
+    _ignored[path.absolute()] = problem
+
+
+def below(top: pathlib.Path) -> Dict[pathlib.Path, str]:
+    return {path: problem for path, problem in _ignored.items()
+            if top.absolute() in path.parents}
 
 
 def forget(top: pathlib.Path) -> None:
     """Call this before the tests below a directory are loaded again."""
-    for ignored in below(top):
-        del _ignored[ignored.path.absolute()]
+    for path in below(top):
+        del _ignored[path]

@@ -59,7 +59,7 @@ def add(root: pathlib.Path, courses: Sequence[Course],
                 _add_to_lab(root, by_folder, path, loaders[path.suffix])
             except BadOwnTest as error:
                 if not _test_copies.ignore(path, top,
-                                           f"cannot be used: {error}"):
+                                           f"has an error: {error}"):
                     raise
     for folder, course in by_folder.items():
         if PART in course.lab.parts:

@@ -6,12 +6,11 @@ import os
 import re
 from typing import List, Optional, Sequence
 
+from ..common import _warning_cost
 from .sources import Sources
 
 MAX_ERROR_ROWS = 20
 COLUMNS = 100
-_WARNINGS_HEADING = \
-    "Compiler warnings (they cost no points, but are often bugs):"
 
 _HEAD = re.compile(r"[^\s:][^:]*:\d+:(?:\d+:)? "
                    r"(?:fatal )?(?P<level>error|warning|note): ")
@@ -38,6 +37,11 @@ def messages(text: str, level: str) -> List[Message]:
                 head or _QUOTE.match(line) or len(current) == 1):
             current.append(line)
     return list({one[0]: one for one in found}.values())
+
+
+def _heading(warnings: Sequence[Message]) -> str:
+    text = "\n".join(message[0] for message in warnings)
+    return f"Compiler warnings ({_warning_cost.of(text)}):"
 
 
 def rows(lines: Sequence[str]) -> int:

@@ -90,7 +90,7 @@ def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
     if not compiled:
         return memory + last
     room = max(3, most - len(memory) - len(last) - 1)
-    return [*memory, compiler._WARNINGS_HEADING,
+    return [*memory, compiler._heading(compiled),
             *compiler.first_that_fit(compiled, room, "warning"), *last]
 
 
@@ -101,7 +101,9 @@ def _memory_warnings(bugs: Sequence[Bug], most: int, has_hint: bool
         return []
     first, *others = bugs
     test = f", in {first.test}" if first.test else ""
-    head = _wrap(f"Memory warning (it costs no points): {first.title}{test}")
+    cost = "it costs no points" if first.kind == LEAK else \
+        "points can differ on the staff's machine"
+    head = _wrap(f"Memory warning ({cost}): {first.title}{test}")
     more = [f"  also: {bug.kind} at {bug.place}" for bug in others[:3]]
     if len(others) > 3:
         more.append(f"  ... and {len(others) - 3} more")

@@ -10,6 +10,8 @@ from __future__ import annotations
 import re
 from typing import Dict, Iterator, List, Mapping, NamedTuple, Sequence, Set
 
+from ..common import _warning_cost
+from . import _definitions
 from .build import Builder
 from .stage_files import Taken
 
@@ -19,6 +21,7 @@ _DIAGNOSTIC = re.compile(
     r"(?P<level>warning|error): (?P<text>.*?)(?: \[-W[^\]]*\])?$",
     re.MULTILINE,
 )
+_MERGED = re.compile(r"warning: .*(?:common|definition) of \W?(\w+)")
 _QUOTED = re.compile(r"'[^']*'")
 
 
@@ -35,19 +38,19 @@ class Report(NamedTuple):
 def report(builder: Builder, taken: Mapping[str, Taken]) -> Report:
     """For the nodes that `builder` has built. `taken` has the user's own
     directory of each lab."""
-    warnings = list(_diagnostics("".join(builder.messages), "warning", taken))
+    output = "".join(builder.messages)
+    warnings = list(_diagnostics(output, "warning", taken))
     warned = {warning.place for warning in warnings}
     extensions = [
         error
         for error in _diagnostics(_strict_output(builder), "error", taken)
         if error.place not in warned
     ]
+    extensions += _merged_variables(builder, taken)
     sentences = []
     if warnings:
-        sentences.append(
-            "The compiler gave the warnings above. They cost no points, "
-            "but are often bugs."
-        )
+        cost = _warning_cost.of(output)
+        sentences.append(f"The compiler gave the warnings above; {cost}.")
     if extensions:
         sentences.append(
             'Rewrite the code that is marked "not C11" above. If the staff\'s '
@@ -74,6 +77,20 @@ def _strict_output(builder: Builder) -> str:
                 [],
             )[0]
     return output
+
+
+def _merged_variables(
+    builder: Builder, taken: Mapping[str, Taken]
+) -> Iterator[Diagnostic]:
+    """The variables that link only because an older compiler merges them."""
+    for recipe in builder.recipes.values():
+        target = f"_merged-{recipe.lab}"
+        output, _ = builder.rebuild(recipe, [target], recipe.out, [])
+        for symbol in _MERGED.findall(output):
+            text = (f"several files define '{symbol}'; define it in one .c "
+                    "file, and declare it extern elsewhere")
+            for place in _definitions.places(taken.values(), symbol):
+                yield Diagnostic(place, text)
 
 
 def _diagnostics(

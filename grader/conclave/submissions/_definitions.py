@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import functools
 import re
-from typing import Dict, Iterator, List, Mapping, NamedTuple, Optional, Tuple
+from typing import (Dict, Iterable, Iterator, List, Mapping, NamedTuple,
+                    Optional, Tuple)
 
 from ..common import c_source
 from . import includes
+from .stage_files import Taken
 
 _Token = re.Match[str]
 _TAGS = "struct", "union", "enum"
@@ -44,6 +46,15 @@ def find(files: Mapping[str, bytes], name: str, symbol: str
         if definition:
             return definition._replace(file=file)
     return None
+
+
+def places(labs: Iterable[Taken], symbol: str) -> Iterator[str]:
+    """The "PATH:LINE" of each definition that is not static."""
+    for taken in labs:
+        for name, content in taken.files.items():
+            definition = in_source(content).get(symbol)
+            if definition and not definition.is_static:
+                yield f"{taken.path(name)}:{definition.line}"
 
 
 @functools.lru_cache(maxsize=128)

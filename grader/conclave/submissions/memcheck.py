@@ -9,12 +9,15 @@ import re
 from dataclasses import dataclass
 from typing import Sequence, Tuple
 
+from . import _definitions
 from .build import Builder, Recipe
+from .make_output import _ERROR
 
 ASAN, VALGRIND = "asan", "valgrind"
 
 _NO_SANITIZER = re.compile(r"fsanitize|sanitizer/|[au]b?san[\w.-]*\.(a|o|so)\b"
                            r"|-l(a|ub)san|clang_rt")
+_UNDEFINED = re.compile(r" calls (\w+)\(\): nothing defines it")
 
 
 class Unavailable(Exception):
@@ -43,8 +46,8 @@ class MemcheckBuild:
             raise Unavailable(
                 "this compiler has no AddressSanitizer. Install its runtime "
                 "library (libasan for gcc, libclang-rt-dev for clang).")
-        raise Unavailable("the unoptimized build failed: " + (
-            text.strip().partition("\n")[0] or "make printed nothing"))
+        raise Unavailable(
+            f"the unoptimized build failed: {self._first_error(text)}")
 
     def make_covered(self, stages: Sequence[str], kind: str = "coverage"
                      ) -> pathlib.Path:
@@ -59,5 +62,21 @@ class MemcheckBuild:
              f"MEMCHECK_BASE={os.path.relpath(plain, self.builder.root)}"],
             out, [out / f"{target}.so"])
         if not made:
-            raise Unavailable(text.strip().partition("\n")[0])
+            raise Unavailable(self._first_error(text))
         return made[0]
+
+    def _first_error(self, text: str) -> str:
+        """With its place in the user's own files."""
+        labs = self.builder._taken
+        for copy in self.recipe.copies:
+            text = labs[copy.name].with_paths(
+                text, pathlib.Path(self.builder._shown(copy)))
+        error = _ERROR.search(text)
+        if error:
+            return error[0]
+        # Only an optimizing compiler uses a plain `inline` definition.
+        for name in _UNDEFINED.findall(text):
+            for place in _definitions.places(labs.values(), name):
+                return (f"{place}: {name}() does not link; if it is inline, "
+                        "make it static")
+        return text.strip().partition("\n")[0] or "make printed nothing"

@@ -1,7 +1,7 @@
 """Scripts can import every public name that the grader's modules had in the
 last two releases, and their classes keep their fields and methods. A name that
-has no equivalent any more is listed in solution/released/README.md. The last
-release's functions and methods still accept the same arguments."""
+has no equivalent any more is listed in solution/released/README.md. Their
+functions and methods still accept the same arguments."""
 
 import ast
 import importlib
@@ -78,7 +78,7 @@ def changed_calls(owner, old_body):
 
 def changed_modules(tree):
     """The name and the old text of each public module that has changed."""
-    for package in PACKAGES:
+    for package in (*PACKAGES, "bench"):
         for path in (tree / "grader" / package).rglob("*.py"):
             relative = path.relative_to(tree / "grader")
             name = ".".join(relative.with_suffix("").parts)
@@ -112,11 +112,11 @@ class ModuleNames(unittest.TestCase):
                          ["conclave.absent.A"])
 
     def test_the_last_releases_calls_are_still_valid(self):
-        *_, commit = WITH_COURSE_FILES.values()
         changed = []
-        for name, text in changed_modules(released_tree(commit)):
-            changed += changed_calls(importlib.import_module(name),
-                                     ast.parse(text).body)
+        for commit in list(WITH_COURSE_FILES.values())[-2:]:
+            for name, text in changed_modules(released_tree(commit)):
+                changed += changed_calls(importlib.import_module(name),
+                                         ast.parse(text).body)
         self.assertEqual(changed, [])
 
     def test_only_a_new_optional_parameter_keeps_a_call_valid(self):

@@ -67,7 +67,7 @@ class TestFiles(Scratch):
         copy.write_text(MINE)
         self.assertEqual(self.names(), before)
         note, = _kit_account.copies(self.top).notes()
-        self.assertRegex(note, r"voter_v2.py was left out .*voter.py, and no")
+        self.assertRegex(note, r"voter_v2.py was left out .* is not loaded")
         copy.unlink()
         self.names()
         self.assertEqual(_kit_account.copies(self.top).notes(), [])
@@ -95,6 +95,7 @@ class TestFiles(Scratch):
                          ["our_own", "earlier"])
         note, = _kit_account.copies(self.top).notes()
         self.assertRegex(note, r"a 2.py was left out .* SyntaxError")
+        self.assertNotRegex(note, "(?i)delete|copy")
         (mine / "b.py").write_text("def (")
         with self.assertRaisesRegex(own_tests.BadOwnTest, "b.py"):
             own_tests.add(self.top, courses, loaders)
