@@ -148,7 +148,7 @@ static const struct conn_events text_events = {.bytes = on_text,
 static long free_files(const struct host *host)
 {
     return host->file_limit - OWN_FILES - (long)host->conns.count -
-           (long)host->disk.file_count;
+           (long)host->disk.file_count - host->peers.lookup_file_count;
 }
 
 /* Says so, as Redis does, and frees the descriptor at once. */

@@ -5,8 +5,8 @@
  * none of the node's business.
  *
  * Each connection is a file descriptor, and so is each file of the disk. Some are
- * kept free for disk and peers: clients are turned away in time, and if the disk
- * needs still more, the latest of them are closed.
+ * kept free for disk, peers and lookups of their names: clients are turned away in
+ * time, and if the disk needs still more, the latest of them are closed.
  *
  * However many send, and however much: in a turn of the loop each client is read
  * once, and all together no more than a bound, so that peers, disk and timers come

@@ -37,8 +37,13 @@ int getaddrinfo(const char *name, const char *port,
                 const struct addrinfo *hints, struct addrinfo **found)
 {
     __typeof__(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
-    while (name && strcmp(name, "silent.test") == 0)
-        pause();
+    if (name && strcmp(name, "silent.test") == 0) {
+        for (int server = 0; server < 3; server++)
+            dup(2); /* stands for a socket to a name server */
+        (void)!write(2, "a lookup waits\\n", 15);
+        for (;;)
+            pause();
+    }
     if (name && strcmp(name, "live.test") == 0)
         name = "127.0.0.1";
     static int lookups;
@@ -185,14 +190,34 @@ class Keepalive(WithNode):
 
 
 class Lookups(WithNode):
-    def start_with_silent_names(self, last_host, settings=BRISK):
+    def start_with_silent_names(self, last_host, settings=BRISK, command=()):
         (self.top / "resolver.c").write_text(RESOLVER)
         library = self.top / "resolver.so"
         subprocess.run([*os.environ.get("CC", "cc").split(), "-shared",
                         "-fPIC", self.top / "resolver.c", "-o", library,
                         "-ldl"], check=True)
         return self.start(settings, ["silent.test"] * 3 + [last_host],
-                          ("env", f"LD_PRELOAD={library}"))
+                          (*command, "env", f"LD_PRELOAD={library}"))
+
+    def test_clients_and_lookups_leave_descriptors_for_the_log(self):
+        """With three lookups in flight, the node must still have the
+        KEPT_FILES descriptors of handout/uv/clients.h."""
+        limit = 80
+        self.accept(self.start_with_silent_names(
+            "127.0.0.1", CALM,
+            ("sh", "-c", f'ulimit -n {limit} && exec "$@"', "sh")))
+        log = pathlib.Path(self.nodes.log(1))
+        wait_until(lambda: log.read_text().count("a lookup waits") == 3,
+                   "all lookups have started")
+        reply = b"+PONG"
+        while reply == b"+PONG":
+            client = self.limited(
+                socket.create_connection(("127.0.0.1", self.ports[7])))
+            client.sendall(b"PING\r\n")
+            reply = client.recv(5, socket.MSG_WAITALL)
+        self.assertEqual(reply, b"-ERR ")
+        used = os.listdir(f"/proc/{self.nodes.processes[1].pid}/fd")
+        self.assertGreaterEqual(limit - len(used), 12)
 
     def test_a_numeric_address_waits_for_no_lookup(self):
         self.accept(self.start_with_silent_names("127.0.0.1"))
