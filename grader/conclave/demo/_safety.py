@@ -11,7 +11,7 @@ from __future__ import annotations
 import os
 import shlex
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Set
 
 from ..common.resp import RespError
@@ -48,7 +48,10 @@ class Write:
     """A typed one."""
 
     words: List[str]
-    entries: int = 0  # that may have written its key while it was in flight
+    # The writes of each entry that may have written its key while it was in
+    # flight. The first `earlier` ones preceded any attempt that took effect.
+    entries: List[Optional[List[str]]] = field(default_factory=list)
+    earlier: int = 0
     value: Optional[bytes] = None  # that it left
     may_expire: bool = False  # it has kept any expiry time of its key
 
@@ -86,7 +89,8 @@ class TypedWrites:
             if _may_write(writes, key):
                 del self.latest[key]
         for write in self.in_flight:
-            write.entries += _may_write(writes, write.words[1])
+            if _may_write(writes, write.words[1]):
+                write.entries.append(writes)
         texts = self._texts
         if writes is None or texts is None or len(texts) > _MAX_KEYS:
             self._texts = None
@@ -100,11 +104,16 @@ class TypedWrites:
             write.value, write.may_expire = rest[0].encode(), False
         elif name.upper() in ("INCR", "INCRBY") and isinstance(reply, int):
             write.value = b"%d" % reply
+            write.may_expire |= any(  # unless it is a copy of this increment
+                writes is None or writes != write.entries[-1]
+                for writes in write.entries[: write.earlier]
+            )
         elif name.upper() == "DEL" and isinstance(reply, int):
             write.may_expire = False
         else:
             return
-        if write.entries <= 1:  # Any other entry may have come after its own.
+        # Any second entry may have come after its own.
+        if len(write.entries) - write.earlier <= 1:
             self.latest[key] = write
         if len(self.latest) > _MAX_KEYS:
             del self.latest[next(iter(self.latest))]
@@ -243,6 +252,12 @@ class Safety:
         write = self._typed.begin(words) if is_write else None
         written = self._typed.latest.get(key)
 
+        def restart() -> None:
+            # A group logs even a write that it refuses, as after a shard move.
+            self.take_acts()
+            if write:
+                write.earlier = len(write.entries)
+
         def finish(reply: Any) -> None:
             node = request.node
             self.take_acts()
@@ -265,6 +280,7 @@ class Safety:
                 )
                 self._report([Violation(0, node, "", _READ_RULE, seen)])
 
+        request._on_fresh_attempt = restart
         return finish
 
     def _report(self, violations: Iterable[Violation]) -> None:

@@ -127,6 +127,8 @@ class Request:
     has_session: bool = False
     has_succeeded: bool = False
     is_in_doubt: bool = False  # an attempt without a result may take effect
+    # Called before an attempt, if no earlier attempt can have taken effect.
+    _on_fresh_attempt: Callable[[], None] = lambda: None
 
 
 class Follower:
@@ -204,6 +206,8 @@ class Follower:
                 await asyncio.sleep(_PAUSE_S)
                 continue
             request.node = self._whom.node = node
+            if not request.is_in_doubt:
+                request._on_fresh_attempt()
             try:
                 reply = await self._attempt(node, [*prefix, *request.words], over_s)
             except BadReply:

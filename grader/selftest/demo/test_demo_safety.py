@@ -1,5 +1,6 @@
 """The demo's red line appears for a broken rule, and only then."""
 
+import asyncio
 import pathlib
 import random
 import struct
@@ -8,8 +9,9 @@ import unittest
 from types import SimpleNamespace
 from unittest import mock
 
+from conclave.common.resp import RespError
 from conclave.demo._safety import Safety
-from conclave.demo.client import Request
+from conclave.demo.client import Follower, Request
 from conclave.demo.lab import find
 from conclave.observed import _running, acts
 from conclave.observed.record import APPLY, START, Record
@@ -187,6 +189,41 @@ class RedLine(unittest.TestCase):
             finish(b"OK")
             self.safety.follow(Request(["get", "a"]))(b"theirs")
             self.assertEqual(bool(self.safety.alarm), is_broken, other)
+
+    def test_a_refused_attempt_is_not_taken_for_another_clients_write(self):
+        """A shard's former group logs a write before it redirects it. If the
+        first attempt is in doubt, it may be the one that took effect."""
+        store, add = command(16, b"a", value=b"1"), command(18, b"a")
+        for words, first, own, refusal, is_broken in (
+            ("set a 1", store, store, "MOVED 1 host:2", True),
+            ("set a 1", store, store, "TRYAGAIN", True),
+            ("set a 1", store, store, "LOST", False),
+            ("incr a", add, add, "MOVED 1 host:2", True),
+            ("incr a", command(21, b"a"), add, "MOVED 1 host:2", False),
+        ):
+            self.start("sharding")
+            result = b"OK" if own == store else 1
+            attempts = [(first, RespError(refusal)), (own, result)]
+
+            async def attempt(*_):
+                data, reply = attempts.pop(0)
+                self.apply(1, entry(data))
+                return reply
+
+            follower = Follower(
+                {1: "host:1", 2: "host:2"},
+                find(ROOT / "labs", "sharding"),
+                lambda node: node,
+                mock.Mock(**{"now_s.return_value": 0}),
+            )
+            request = Request(words.split())
+            finish = self.safety.follow(request)
+            with mock.patch.object(follower, "_attempt", attempt):
+                finish(asyncio.run(follower.ask(request)))
+            self.safety.follow(Request(["get", "a"]))(None)
+            self.assertEqual(
+                bool(self.safety.alarm), is_broken, (words, first, refusal)
+            )
 
     def test_the_loads_loss_counts_unless_another_client_wrote_its_key(self):
         own = entry(command(1, b"load:0"), command(16, b"load:0", value=b"7"))
