@@ -175,6 +175,36 @@ class Page(unittest.TestCase):
             "take({now: clock.us, story: {text: '', step: 2, tab: 'Chart'}}); tab"),
             "Chart")
 
+    def test_a_short_window_shows_answers_and_curves(self):
+        page, leader = self.browser, self.leader()
+        page.size(1093, 520)
+
+        def is_whole(selector):
+            """Nothing cuts off or covers the element's top or bottom."""
+            return f"""(() => {{
+                const part = [...document.querySelectorAll({selector!r})].pop();
+                const box = part.getBoundingClientRect();
+                return [box.top + 2, box.bottom - 2].every((y) => part.contains(
+                    document.elementFromPoint(box.left + 20, y)));
+            }})()"""
+
+        for line, text in (("status", f" {leader}  127.0.0.1:"),
+                           ("help", "freeze a node")):
+            page.run(f"send({line!r})")
+            page.until(f"longAnswer?.textContent.includes({text!r})")
+            self.assertTrue(page.run(is_whole("#said .long")), line)
+        access.press(page, "Escape")
+        self.assertFalse(page.run(is_whole("#said .long")))
+        self.assertIn("log index", page.run("drawing.textContent"))
+
+        # The caption is so long that the lanes do not fit.
+        page.run("take({now: clock.us, story: "
+                 "{text: 'A caption\\n'.repeat(7), step: 1, tab: 'Chart'}})")
+        self.assertGreater(
+            page.run("lanes.scrollHeight - lanes.clientHeight"), 0)
+        for selector in "#caption", "#strips", "#line":
+            self.assertTrue(page.run(is_whole(selector)), selector)
+
     def test_typing_a_command_triggers_no_shortcut(self):
         page, first = self.browser, self.leader()
         for clicked, command in ((None, "set colour blue"),
