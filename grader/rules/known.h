@@ -331,6 +331,12 @@ uint64_t committable_index(const struct judge *judge, const struct term *term);
 void own_disk(struct judge *judge, const struct term *term, uint64_t index,
               const char *how);
 
+/* For a sentence about a log: "is empty", or with which entry it ends. */
+struct log_end {
+    char text[72];
+};
+struct log_end log_end(uint64_t index, uint64_t term);
+
 /* durable.c: what is synced before it is shown. */
 void durable_sent(struct judge *judge, const struct said *said);
 void durable_came(struct judge *judge, const struct said *said);

@@ -114,6 +114,7 @@ class DiskHistory:
         self._effects: List[_Effect] = []  # A sync takes effect at its end.
         self._without_data: Dict[int, Deque[Union[Change, _Replacement]]] = \
             defaultdict(deque)  # by node
+        self._refused: List[Tuple[str, Error]] = []  # with their outcomes
         for line in lines:
             time, node, what, *words = line.split()
             self._add(int(time), int(node), what, words)
@@ -143,6 +144,9 @@ class DiskHistory:
         elif what == "error":
             self.events.append(Error(time_us, node, words[0], _name(words[1]),
                                      words[2] == "full"))
+        elif what == "refused":
+            self._refused.append(
+                (words[2], Error(time_us, node, words[0], words[1], False)))
         elif what == "crash":
             crash = Crash(time_us, node, words[0] == "power")
             self.events.append(crash)

@@ -113,7 +113,7 @@ static void check_granted(struct follower *f, const struct call *call)
                  "node 1 votes only for a candidate whose log is at least as "
                  "up to date as its own",
                  "node 1 had acknowledged the log %s, and voted for node %u, "
-                 "whose log ends with entry %u of term %llu",
+                 "whose last log index is %u and last log term is %llu",
                  log_text(log, 0, count).text, r->from, r->index,
                  ULL(call->last_term));
     }
@@ -132,8 +132,8 @@ static void check_refused(struct follower *f, const struct call *call)
         FAIL(&f->c, "vote-granted",
              "node 1 votes for the only candidate of a term, if no entry that "
              "node 1 has received is more up to date than the candidate's log",
-             "node 1 refused its vote in term %llu to node %u, whose log ends "
-             "with entry %u of term %llu",
+             "node 1 refused its vote in term %llu to node %u, whose last log "
+             "index is %u and last log term is %llu",
              ULL(r->term), r->from, r->index, ULL(call->last_term));
 }
 

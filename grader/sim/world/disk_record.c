@@ -190,6 +190,10 @@ void disk_record_issued(struct disk *disk, const struct disk_op *op,
         record(disk, "error %s %s %s", kind_name(op->kind),
                word_of(op->path).text,
                work->outcome == DISK_FULL ? "full" : "injected");
+    else if (work->outcome == DISK_NOT_FOUND || work->outcome == DISK_BAD_RANGE)
+        record(disk, "refused %s %s DISK_%s", kind_name(op->kind),
+               word_of(op->path).text,
+               work->outcome == DISK_NOT_FOUND ? "NOT_FOUND" : "BAD_RANGE");
     else if (disk->changes > before)
         record_changes(disk, op, work, before);
 }

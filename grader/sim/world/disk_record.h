@@ -5,6 +5,7 @@
  *                        change number N is visible, but not durable yet. KIND
  *                        is write, truncate, create, rename or remove.
  *     error KIND NAME WHY   an operation failed; WHY is injected or full
+ *     refused KIND NAME OUTCOME   it returned DISK_NOT_FOUND or DISK_BAD_RANGE
  *     sync ID FILE N NAME   a sync was issued; it covers changes up to N
  *     synced ID RESULT      it has completed: ok, failed or full
  *     crash power|process   the node has ended; `process` loses nothing

@@ -66,7 +66,12 @@ static void on_timer_set(uint64_t at_us)
 
     if (host->wakeups >= MAX_WAKEUPS && at_us <= clock_now_us(host))
         guest_end(END_BUSY, "zero-wait",
-                  "endless loop: it keeps waiting for 0 ms, so it never rests");
+                  at_us == clock_now_us(host)
+                      ? "endless loop: it keeps waiting for 0 ms, so it never "
+                        "rests"
+                      : "endless loop: it keeps waiting until a time that has "
+                        "passed (a negative delay is nearly 2^64 microseconds, "
+                        "and wraps around), so it never rests");
 }
 
 static void on_snapshot_piece(uint64_t chunks, uint64_t bytes)

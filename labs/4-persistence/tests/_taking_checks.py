@@ -214,7 +214,7 @@ async def pause_after_success(c: Cluster) -> None:
         await c.sleep(5)
     count = sum(act.kind == SNAPSHOT for act in latest_life(c, 1))
     c.check(count <= 3, node=1,
-            expected="a pause of heartbeat_ms after a snapshot that leaves "
-                     "the log long",
+            expected="a pause of heartbeat_ms (500 ms) after a snapshot that "
+                     "leaves the log long",
             observed=f"{count} snapshots in one heartbeat interval",
             hint="Sleep also after a success, if the log is still long.")

@@ -76,7 +76,8 @@ def check_piece(c: Cluster, msg: Any, led: List[Any]) -> int:
     end = start + len(msg["data"])
     with c.aside():
         c.check(len(msg["data"]) <= PIECE,
-                expected="at most snapshot_chunk_bytes in a chunk",
+                expected=f"at most {PIECE} bytes (snapshot_chunk_bytes) in a "
+                         "chunk",
                 observed=f"{len(msg['data'])} bytes")
     c.check(msg["data"] == state[start:end], violates="snapshot-equal",
             expected=f"bytes {start} to {end} of the state after entry {last}",

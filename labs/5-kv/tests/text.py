@@ -126,11 +126,11 @@ async def text_bytes(c):
         await slow.send(bytes([byte]))
     said = await slow.line()
     c.check(said.startswith(b"OK "), expected="OK", observed=repr(said))
-    c.check(await slow.line() == b"VALUE 4", expected="VALUE 4",
-            observed="not so")
-    c.check(await slow.value(4) == b"\r\nx\n", expected="exactly the value "
-            "that was sent",
-            observed="a different value")
+    said = await slow.line()
+    c.check(said == b"VALUE 4", expected="VALUE 4", observed=repr(said))
+    said = await slow.value(4)
+    c.check(said == b"\r\nx\n", observed=repr(said),
+            expected="exactly the value that was sent, '\\r\\nx\\n'")
     # Silent ones are done or refused, and either way nothing is said; but who
     # gets the line itself wrong is told.
     await text.send(b"set q 0 1 noreply\r\n1\r\ncas q 0 999999 1 noreply\r\n2"
