@@ -44,7 +44,8 @@ class Compiler(Planted):
                 "        return 1;\n%s} /* here */")
         self.plant(code % "")
         for _ in range(2):
-            self.assert_shows(self.grade(), self.line("here") + r":\d+: warn")
+            self.assert_shows(self.grade(), self.line("here") + r":\d+: warn",
+                              "points can differ")
         self.plant(code % "    return 0;\n")
         self.assertNotIn("warning", self.grade())
 
@@ -304,6 +305,12 @@ class Memory(Planted):
                     f"{name.replace('at', '', name == 'at')} at "
                     + self.line(name) for name in names))
                 self.assertEqual(self.status, 0)
+
+    def test_code_that_builds_only_when_optimized_is_named(self):
+        self.plant("inline int twice(int n) { return 2 * n; } /* here */\n"
+                   "static void planted(void) { (void)twice(node_id()); }")
+        self.assert_shows(self.grade(*TWO_TESTS), self.line("here"), "static")
+        self.assertIn("were not checked", self.output)
 
     def test_a_single_test_is_checked_while_a_bug_is_known(self):
         self.plant(SILENT[0][2])
