@@ -1,0 +1,15 @@
+"""A client and a lock, an elective. Students design both, so the tests judge
+only the clerks' outcomes, the store's contents and the number of attempts."""
+
+from conclave import Lab
+
+from . import commands, failures, lock, rules, storm
+from .messages import CLERK
+
+LAB = Lab(
+    title="Elective: A client and a lock", hours="5-8", elective=True,
+    parts={"A": "a clerk finds the leader, retries safely, and reports what it knows",
+           "B": "a lock expires, and fences off its former holders"},
+    messages=[CLERK], rules=(rules.true_outcome, rules.one_holder))
+
+FILES = (commands, failures, lock, storm)
