@@ -52,7 +52,7 @@ enum proposed await_kv_at(int node, const struct kv_command commands[],
  * different clerks run concurrently. You choose the fields. */
 struct clerk;
 
-/* Returns a new clerk, which is never freed. Does not suspend. */
+/* Returns a new clerk, which lives until its node stops. Does not suspend. */
 struct clerk *clerk_new(void);
 
 /*

@@ -196,7 +196,7 @@ class Planted(unittest.TestCase):
         labs = {course.lab.name for course in self.courses if course.lab.safety_percent}
         self.assertEqual(labs, {"election", "replication", "persistence", "kv", "lease",
                                 "register", "failover", "membership", "sharding",
-                                "transactions"})
+                                "transactions", "kvclient"})
         self.assertEqual([bug.name for bug in self.known if bug.stage in labs
                           and isinstance(bug, bugs.Bug) and not bug.harm], [])
 

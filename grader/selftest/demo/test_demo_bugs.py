@@ -55,7 +55,11 @@ BUGS = {
     "gossip/11": (
         "", ("13-gossip/gossip.c", "append_element(own_origin(), element);",
              "append_element(own_origin(), element);\nawait_sleep(60000);"),
-        "story 2", "Observed: .* gave: node 1 does not answer")}
+        "story 2", "Observed: .* gave: node 1 does not answer"),
+    "kvclient/7": (
+        "--nodes 3", ("14-kvclient/clerk.c", ".version = token",
+                      ".version = KV_ANY_VERSION"),
+        "patience 8; story 1", "Observed: .*colour red` gave: OK")}
 
 
 class Bugs(unittest.TestCase):

@@ -30,6 +30,7 @@ _BY_LAB = {
     "register": "set K V | @N set K V & | get K | load 2 | load 0 | hello 3",
     "failover": "set K V | @N set K V & | get K | incr K | load 2 | load 0",
     "gossip": "sadd set V | @N sadd set V | incr counter | load 2 | load 0",
+    "kvclient": _STORE + "@N clerk 0 set K V & | @N clerk 1 lock door 500",
 }
 
 

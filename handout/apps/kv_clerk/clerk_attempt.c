@@ -66,10 +66,11 @@ static void check_arguments(int node, const struct kv_command commands[],
                    (unsigned)count, CLERK_MAX_BATCH);
     for (uint32_t i = 0; i < count; i++)
         if (!is_valid(&commands[i]))
-            node_fatal("await_kv_at was given an invalid command (op %d, "
-                       "key_count %u); KV_OPEN, KV_TICK and KV_DBSIZE take no "
-                       "key, and the others take one, within the limits of kv.h",
-                       (int)commands[i].op, (unsigned)commands[i].key_count);
+            node_fatal(
+                "await_kv_at was given an invalid command (op %d, "
+                "key_count %u); KV_OPEN, KV_TICK and KV_DBSIZE take no "
+                "key, and the others take one, within the limits of kv.h",
+                (int)commands[i].op, (unsigned)commands[i].key_count);
 }
 
 static enum proposed read_reply(struct bytes reply, int *leader,

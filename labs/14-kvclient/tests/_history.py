@@ -13,8 +13,8 @@ from typing import Any, List, Optional, Tuple
 from conclave import Cluster
 
 JOURNAL = "journal"
-DONE, NOT_DONE, UNKNOWN, FENCED = (
-    "CLERK_DONE", "CLERK_NOT_DONE", "CLERK_UNKNOWN", "CLERK_FENCED")
+DONE, NOT_DONE, UNKNOWN, FENCED = ("CLERK_DONE", "CLERK_NOT_DONE",
+                                   "CLERK_UNKNOWN", "CLERK_FENCED")
 INVALID = "an invalid result"
 NEVER = float("inf")
 
@@ -25,12 +25,12 @@ class Operation:
 
     who: str
     node: int
-    words: Tuple[Any, ...]       # after "CLERK n"
+    words: Tuple[Any, ...]  # after "CLERK n"
     began_ms: float
     ended_ms: float = NEVER
-    outcome: str = ""            # empty if it has not returned
+    outcome: str = ""  # empty if it has not returned
     reply: Any = None
-    item: bytes = b""            # that it appends to the journal
+    item: bytes = b""  # that it appends to the journal
     grant: Optional[Operation] = None  # the LOCK whose token it uses
 
     @property
@@ -42,7 +42,7 @@ class Operation:
     def token(self) -> int:
         """The token that a LOCK has returned, or 0."""
         is_token = self.words[0] == "LOCK" and isinstance(self.reply, int)
-        return self.reply % 2 ** 64 if is_token else 0
+        return self.reply % 2**64 if is_token else 0
 
     @property
     def result(self) -> str:
@@ -55,7 +55,8 @@ class Operation:
             return f"token {self.token}" if self.token else "0"
         shown = "nil" if self.reply is None else self.reply
         if isinstance(shown, bytes):
-            shown = f'"{"..." if len(shown) > 40 else ""}{shown[-40:].decode("latin-1")}"'
+            text = shown.decode("latin-1")
+            shown = f'"...{text[-40:]}"' if len(text) > 40 else f'"{text}"'
         return f"{DONE} with the answer {shown}"
 
     def __str__(self) -> str:
@@ -68,7 +69,8 @@ class History:
     journal: Optional[bytes] = None  # its final value, once that has been read
 
 
-_HISTORIES: weakref.WeakKeyDictionary[Cluster, History] = weakref.WeakKeyDictionary()
+_HISTORIES: weakref.WeakKeyDictionary[Cluster,
+                                      History] = (weakref.WeakKeyDictionary())
 
 
 def history_of(c: Cluster) -> History:

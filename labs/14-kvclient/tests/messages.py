@@ -1,4 +1,5 @@
-"""Decodes the method behind await_kv_at (handout/apps/kv_clerk/clerk_attempt.c)."""
+"""Decodes the method behind await_kv_at
+(handout/apps/kv_clerk/clerk_attempt.c)."""
 
 from __future__ import annotations
 
@@ -7,13 +8,16 @@ from typing import Any, Dict, Mapping
 from conclave import Message
 from conclave_lab_5_kv.messages import Command, answers_text, commands_of
 
-_RESULTS = {0: "OK", 1: "NOT_LEADER", 2: "LOST", 3: "BUSY", 4: "LOST", 5: "TOO_LARGE"}
+_RESULTS = {
+    0: "OK", 1: "NOT_LEADER", 2: "LOST", 3: "BUSY", 4: "LOST", 5: "TOO_LARGE"}
 
 
 def command_text(command: Command) -> str:
     """A command with the fields that matter to a clerk."""
-    fields = [f"{name} {command.fields[name]}"
-              for name in ("session", "sequence", "version") if name in command.fields]
+    fields = [
+        f"{name} {command.fields[name]}"
+        for name in ("session", "sequence", "version")
+        if name in command.fields]
     return f"{command} ({', '.join(fields)})" if fields else str(command)
 
 
@@ -25,11 +29,15 @@ def result_text(result: int) -> str:
     return _RESULTS.get(result, f"result {result}")
 
 
-def _reply_text(request: Mapping[str, Any], reply: Mapping[str, Any]) -> Dict[str, str]:
+def _reply_text(request: Mapping[str, Any],
+                reply: Mapping[str, Any]) -> Dict[str, str]:
     return {"result": result_text(reply["result"])}
 
 
 CLERK = Message(
-    48, "Clerk", request=[("attempt", "u64"), ("commands", "rest")],
-    reply=[("result", "u8"), ("leader", "i32"), ("answers", "rest")],
-    in_words={"commands": batch_text, "answers": answers_text}, reply_text=_reply_text)
+    48, "Clerk", request=[("attempt", "u64"),
+                          ("commands", "rest")], reply=[("result", "u8"),
+                                                        ("leader", "i32"),
+                                                        ("answers", "rest")],
+    in_words={"commands": batch_text,
+              "answers": answers_text}, reply_text=_reply_text)

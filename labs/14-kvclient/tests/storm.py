@@ -17,7 +17,8 @@ _TTLS_MS = (150, 300, 600)
 
 
 class Storm:
-    """Each node runs one clerk that reads and writes, and one that uses the lock."""
+    """Each node runs one clerk that reads and writes, and one that uses the
+    lock."""
 
     def __init__(self, app: App):
         self.app, self.c = app, app.c
@@ -32,25 +33,28 @@ class Storm:
 
     async def write(self, clerk: Clerk) -> None:
         while await self._may_call(clerk, 700):
-            await (clerk.read() if self.c.rng.random() < 0.2 else clerk.write())
+            await (clerk.read()
+                   if self.c.rng.random() < 0.2 else clerk.write())
 
     async def hold(self, clerk: Clerk) -> None:
         rng = self.c.rng
         while await self._may_call(clerk, 500):
-            crashes, ttl_ms = self.app.crashes[clerk.node], rng.choice(_TTLS_MS)
+            crashes, ttl_ms = self.app.crashes[clerk.node], rng.choice(
+                _TTLS_MS)
             if not (await clerk.lock(ttl_ms)).token:
                 continue
             calls = [clerk.fenced_write] * rng.randint(1, 4)
             if rng.random() < 0.7:
                 calls.append(clerk.unlock)
             for call in calls:
-                if not await self._may_call(clerk, ttl_ms / 2) \
-                        or self.app.crashes[clerk.node] != crashes:
+                if (not await self._may_call(clerk, ttl_ms / 2)
+                        or self.app.crashes[clerk.node] != crashes):
                     break
                 await call()
 
     async def _inject(self, fault: str) -> None:
-        """Most faults strike while some clerks are waiting for lost replies."""
+        """Most faults strike while some clerks are waiting for lost
+        replies."""
         app, c, rng = self.app, self.c, self.c.rng
         leader = await app.find_leader()
         node = rng.choice((leader, rng.choice(c.ids)))
@@ -59,8 +63,8 @@ class Storm:
         await c.sleep(300)
         if fault == "slow link":
             follower = rng.choice(others(c, leader))
-            await c.link(follower, leader, delay_ms=rng.choice((40, 120)), dup=0.5,
-                         jitter_ms=60, reorder=(0.2, 700))
+            await c.link(follower, leader, delay_ms=rng.choice((40, 120)),
+                         dup=0.5, jitter_ms=60, reorder=(0.2, 700))
             await c.link(leader, follower, loss=0.2)
             duration_ms += 1200
         elif fault != "pause":
@@ -98,8 +102,10 @@ async def run_storm(c: Cluster) -> str:
         storm = Storm(app)
         writers = [app.clerk(node) for node in c.ids]
         holders = [app.clerk(node) for node in c.ids]
-        tasks = [asyncio.ensure_future(work) for work in (
-            storm.inject_faults(), *map(storm.write, writers), *map(storm.hold, holders))]
+        tasks = [
+            asyncio.ensure_future(work)
+            for work in (storm.inject_faults(), *map(storm.write, writers),
+                         *map(storm.hold, holders))]
         try:
             await asyncio.gather(*tasks)
         finally:
@@ -109,21 +115,25 @@ async def run_storm(c: Cluster) -> str:
         await c.sleep(1000)
         await app.find_leader()
         for number, clerk in enumerate([*writers, *holders]):
+
             async def uses_lock() -> bool:
                 grant = await clerk.lock(name=f"gate{number}-{c.now_ms():.0f}")
-                return bool(grant.token) and (await clerk.fenced_write()).outcome == DONE
+                return (bool(grant.token)
+                        and (await clerk.fenced_write()).outcome == DONE)
 
-            await c.until(uses_lock, f"after the faults, clerk {clerk.number} on node "
-                                     f"{clerk.node} takes a new lock and writes", limit_s=12)
+            await c.until(
+                uses_lock, f"after the faults, clerk {clerk.number} on node "
+                f"{clerk.node} takes a new lock and writes", limit_s=12)
     outcomes = Counter(write.outcome for write in history_of(c).operations
                        if write.item and write.outcome)
-    return "writes: " + ", ".join(f"{count} {outcome}"
-                                  for outcome, count in sorted(outcomes.items()))
+    return "writes: " + ", ".join(
+        f"{count} {outcome}" for outcome, count in sorted(outcomes.items()))
 
 
 @test("Outcomes are true, and the lock fences, under random faults", points=5,
       **options("B", is_timed=False, seeds=5, needs="writes"))
 async def random_faults(c: Cluster) -> str:
-    """Six clerks run under crashes, pauses, partitions, evictions, and lost, late and
-    duplicated frames. After the faults, each clerk must work again."""
+    """Six clerks run under crashes, pauses, partitions, evictions, and lost,
+    late and duplicated frames. After the faults, each clerk must work
+    again."""
     return await run_storm(c)

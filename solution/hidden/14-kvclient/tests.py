@@ -1,4 +1,5 @@
-"""A client and a lock, hidden: five nodes, and sequences of faults that the seed chooses."""
+"""A client and a lock, hidden: five nodes, and sequences of faults that the
+seed chooses."""
 
 from conclave import Cluster, test
 from conclave_lab_14_kvclient._clerks import clerks, options
@@ -13,6 +14,7 @@ _IDS = (1, 2, 6, 11, 12)
 async def drawn_aftermaths(c: Cluster) -> None:
     """A write is executed, and its reply is lost. Two random faults follow."""
     async with clerks(c) as app:
+
         async def restart_leader() -> None:
             await app.restart(app.leader)
 
@@ -27,7 +29,8 @@ async def drawn_aftermaths(c: Cluster) -> None:
             for fault in faults:
                 await fault()
             await c.heal()
-            app.expect(await pending, UNKNOWN, DONE, when="if its write has been executed")
+            app.expect(await pending, UNKNOWN, DONE,
+                       when="if its write has been executed")
             await c.sleep(1000)
             await app.find_leader()
             await app.done(writer.read)
@@ -38,16 +41,18 @@ async def drawn_aftermaths(c: Cluster) -> None:
 @test("Every former holder of a lock is fenced off", points=2,
       **options("B", ids=_IDS, needs="writes"))
 async def line_of_holders(c: Cluster) -> None:
-    """Five clerks hold a lock in a random order. Each releases it, or lets it expire.
-    All former holders then write and release it again."""
+    """Five clerks hold a lock in a random order. Each releases it, or lets it
+    expire. All former holders then write and release it again."""
     async with clerks(c) as app:
         await c.sleep(600)
         holders = [await app.writer(node) for node in c.rng.sample(c.ids, 5)]
         for position, holder in enumerate(holders):
             acquired = await holder.lock(3000)
-            c.check(acquired.token, expected="a clerk takes a free lock", observed=str(acquired))
+            c.check(acquired.token, expected="a clerk takes a free lock",
+                    observed=str(acquired))
             for former in holders[:position]:
-                app.expect(await former.fenced_write(), FENCED, when="for a stale token")
+                app.expect(await former.fenced_write(), FENCED,
+                           when="for a stale token")
                 await former.unlock()
             await app.done(holder.fenced_write)
             if c.rng.random() < 0.5:
