@@ -17,7 +17,7 @@ from authoring import c_edits
 from authoring.c_edits import Item, functions_in, items
 from authoring.partial import Partial, code_in
 from conclave.common import c_source
-from conclave.course import contracts
+from conclave.course import contracts, tasks
 from paths import ROOT
 
 MAX_LINES = 40
@@ -87,7 +87,9 @@ class Tasks(Partial):
         """Where a task needs a function that no screen has described yet."""
         known: Set[str] = set()
         for task in self.tasks:
-            own = {*task.uses, *(name for _, name in task.code)}
+            # A name that answers the task's question is left to the hints.
+            hinted = re.findall(r"`(\w+)", " ".join(tasks.hints(self.lab, task)))
+            own = {*task.uses, *hinted, *(name for _, name in task.code)}
             missing = [name for name in self._new_calls(task.label)
                        if name not in known | own and not task.optional
                        and contracts.find(ROOT, self.lab.name, name)]
