@@ -10,7 +10,7 @@ from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
 from .shard_model import Command, Keys, Sessions, check_same
 from .words import (ALONE, HOUR_MS, ONES, STEPS, ask, ask_together, carry,
-                    delete, install)
+                    _check_snapshot_has_sessions, delete, install)
 
 SHARD = 6
 HINT = ("A repeated step has the number that the shard already has. Decide "
@@ -89,6 +89,7 @@ async def repeated_moves(c: Cluster) -> None:
     arrive again. Keys and sessions must be unchanged. Sessions that have ended
     or never existed must be rejected. Sometimes the new group restarts from a
     snapshot first."""
+    await _check_snapshot_has_sessions(c)
     shard = Repeated(c)
     await shard.executes([("SESSION", shard.names[0])])
     kinds = list(range(len(shard.writes())))
