@@ -15,6 +15,7 @@ from conclave.observed.key_history import (command_events, failed_command,
                                            failed_keys, is_idle, key_events,
                                            key_subject)
 
+from ._map_history import _MAPS, _changes_groups, _map_history
 from .messages import (DELETE, FREEZE, INSTALL, PROPOSE, move_of, ranges,
                        step_in_words)
 from .words import SHARDS, shard_of
@@ -98,6 +99,8 @@ def shard_of_key(key: bytes) -> int:
 def history(run: FailedRun) -> Optional[History]:
     named = [run.subject[1]] if run.subject[0] == "shard" else []
     keys = () if named else failed_keys(run)
+    if run.subject == _MAPS or _changes_groups(run) and not (named or keys):
+        return _map_history(run)
     shards = named or sorted(set(map(shard_of_key, keys))) or \
         shards_named(failed_command(run))[:3]
     if not shards and is_idle(run):
