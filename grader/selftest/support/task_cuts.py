@@ -88,7 +88,8 @@ class Tasks(Partial):
         known: Set[str] = set()
         for task in self.tasks:
             # A name that answers the task's question is left to the hints.
-            hinted = re.findall(r"`(\w+)", " ".join(tasks.hints(self.lab, task)))
+            hinted = re.findall(r"`(\w+)",
+                                " ".join(tasks.hints(self.lab, task)))
             own = {*task.uses, *hinted, *(name for _, name in task.code)}
             missing = [name for name in self._new_calls(task.label)
                        if name not in known | own and not task.optional

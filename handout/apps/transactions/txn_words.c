@@ -331,14 +331,11 @@ static void stored(struct client_request *request)
         client_put_null(request);
 }
 
-static const struct client_part parts[] = {{"end", 6, 6, end},
-                                           {"forget", 5, 5, forget},
-                                           {"prepare", 7, 0, prepare},
-                                           {"recent", 2, 2, txn_status_put},
-                                           {"route", 3, 5, route},
-                                           {"stored", 3, 3, stored},
-                                           {"transfer", 5, 7, transfer},
-                                           {0}};
+static const struct client_part parts[] = {
+    {"end", 6, 6, end},           {"forget", 5, 5, forget},
+    {"prepare", 7, 0, prepare},   {"recent", 2, 2, txn_status_put},
+    {"route", 3, 5, route},       {"stored", 3, 3, stored},
+    {"transfer", 5, 7, transfer}, {0}};
 
 void txn_words_start(void)
 {
