@@ -23,8 +23,8 @@ class ShardGuide(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             free = dict(zip(("7201", "7202", "7301", "7302"),
                             stack.enter_context(ports.claim(4)).ports))
-            config, starts, session = re.findall(r"(?s)```\w*\n(.*?)```", (
-                re.sub("7[23]0[12]", lambda one: str(free[one[0]]), text)))[:3]
+            config, starts, *sessions = re.findall(r"(?s)```\w*\n(.*?)```", (
+                re.sub("7[23]0[12]", lambda one: str(free[one[0]]), text)))[:4]
             os.chdir(stack.enter_context(tempfile.TemporaryDirectory()))
             stack.callback(os.chdir, ROOT)
             pathlib.Path("shards.conf").write_text(config)
@@ -32,7 +32,7 @@ class ShardGuide(unittest.TestCase):
                 stack.enter_context(started(program, *line.split()[1:]))
             for port in free["7301"], free["7302"]:
                 wait_until(lambda: ask(port, "DBSIZE")[0] == ":0", "it leads")
-            for line in session.splitlines():
+            for line in "".join(sessions).splitlines():
                 command, comment = line.split("# ")
                 reply = subprocess.check_output(command.split(), text=True)
                 self.assertEqual(reply.split()[-1],
