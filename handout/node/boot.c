@@ -52,7 +52,7 @@ static void boot(void *arg)
         node_task_done();
         return;
     }
-    LOG("raft", "%d nodes have a vote", members_count(members_voters()));
+    LOG("raft", "nodes with a vote: %d", members_count(members_voters()));
     raft_tell_stored();
     disk_room_start();
     prevote_start();

@@ -13,6 +13,7 @@ from conclave.engine import verdict
 from conclave.puzzles import catalog
 from conclave.reports import timeline
 from paths import ROOT
+from transcripts import chosen_failure
 
 SLOW = 10
 
@@ -92,7 +93,8 @@ class ShownFailure(Planted):
                 ("store_term_at(", "0 * store_term_at(", [])):
             self.change(right, wrong)
             screen = self.screen(*tests, CONCLAVE_SUSPECTS="1")
-            self.assertIn("explained above", screen)
+            self.assertIn(chosen_failure(screen), check or [
+                test["name"] for test in self.results["labs"][0]["tests"]])
             self.assertEqual(
                 re.findall(r"FAILED (\S+) \(a step's check", screen), check)
             self.assertEqual(len(self.results["labs"][0]["tests"]), 2)
