@@ -51,6 +51,8 @@ class Operation:
             return str(self.reply).partition(" ")[2]
         if self.outcome != DONE:
             return self.outcome or "nothing"
+        if self.words[0] == "UNLOCK":
+            return "nothing"
         if self.words[0] == "LOCK":
             return f"token {self.token}" if self.token else "0"
         shown = "nil" if self.reply is None else self.reply

@@ -22,7 +22,8 @@ def command_text(command: Command) -> str:
 
 
 def batch_text(data: bytes) -> str:
-    return "; ".join(map(command_text, commands_of(data)[0]))
+    """A request's commands, without the attempt's random number."""
+    return "; ".join(map(command_text, commands_of(data[8:])[0]))
 
 
 def result_text(result: int) -> str:
@@ -35,9 +36,7 @@ def _reply_text(request: Mapping[str, Any],
 
 
 CLERK = Message(
-    48, "Clerk", request=[("attempt", "u64"),
-                          ("commands", "rest")], reply=[("result", "u8"),
-                                                        ("leader", "i32"),
-                                                        ("answers", "rest")],
-    in_words={"commands": batch_text,
-              "answers": answers_text}, reply_text=_reply_text)
+    48, "Clerk", request=[("commands", "rest")],
+    reply=[("result", "u8"), ("leader", "i32"), ("answers", "rest")],
+    in_words={"commands": batch_text, "answers": answers_text},
+    reply_text=_reply_text)

@@ -13,7 +13,7 @@ from ._history import DONE, history_of
 from .messages import CLERK
 
 _FAULTS = ("crash", "pause", "partition", "eviction", "slow link", "no leader")
-_TTLS_MS = (150, 300, 600)
+_TTLS_MS = (150, 300, 600, 1500)
 
 
 class Storm:
@@ -47,7 +47,7 @@ class Storm:
             if rng.random() < 0.7:
                 calls.append(clerk.unlock)
             for call in calls:
-                if (not await self._may_call(clerk, ttl_ms / 2)
+                if (not await self._may_call(clerk, min(ttl_ms / 2, 300))
                         or self.app.crashes[clerk.node] != crashes):
                     break
                 await call()
@@ -59,7 +59,7 @@ class Storm:
         leader = await app.find_leader()
         node = rng.choice((leader, rng.choice(c.ids)))
         duration_ms = rng.uniform(100, 1200)
-        await c.link("*", "*", delay_ms=2, dup=rng.choice((0, 0.3)))
+        await c.link("*", "*", dup=rng.choice((0, 0.3)))
         await c.sleep(300)
         if fault == "slow link":
             follower = rng.choice(others(c, leader))
@@ -86,7 +86,7 @@ class Storm:
         finally:
             if fault == "pause":
                 await c.resume(node)
-        await c.heal()
+        await app.heal()
 
     async def inject_faults(self) -> None:
         faults = self.c.rng.sample(_FAULTS, len(_FAULTS))

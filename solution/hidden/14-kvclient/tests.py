@@ -28,7 +28,7 @@ async def drawn_aftermaths(c: Cluster) -> None:
             faults += c.rng.sample([app.evict, restart_leader, wait], 1)
             for fault in faults:
                 await fault()
-            await c.heal()
+            await app.heal()
             app.expect(await pending, UNKNOWN, DONE,
                        when="if its write has been executed")
             await c.sleep(1000)
