@@ -70,7 +70,7 @@ def about_history(rows: Sequence[Graded], choice: Choice, is_complete: bool
             "upload, give its time, and grade again", _labels(rows),
             choice.reason
             or f"the upload of {last} is too late to earn points")
-    elif not is_listed and not choice.first:
+    elif not choice.is_listed and not choice.first:
         yield notice(
             "not-in-download", "{}: the last download has no such submission, "
             "so that of an earlier download still counts; check that the "

@@ -107,6 +107,7 @@ class Choice(NamedTuple):
     later_writing: Tuple[Attempt, ...] = ()
     other_writing: Tuple[Attempt, ...] = ()
     lacks_code: bool = False    # That is why the last upload does not count.
+    is_listed: bool = False     # The last download has it, under any member.
 
 
 class Selection(NamedTuple):
@@ -287,7 +288,7 @@ class _Contest:
             tuple(reversed(rivals.values())), too_late,
             self._passed_over_for(too_late, best.attempt),
             winner.attempt == self._selected, *self._writing(winner),
-            self._lacks_code(winner))
+            self._lacks_code(winner), any(copy.is_listed for copy in copies))
 
     def _lacks_code(self, winner: Finalist) -> bool:
         last_uploads = self._last_uploads(winner.uploader)

@@ -21,8 +21,8 @@ from ..intake.attempt import from_json
 from ..results import store
 from ..results.store import Graded
 from .drops import FORMER
-from .identity import (Index, bare_name, label, name_keys, names_of, number_of,
-                       platform_of, words_of)
+from .identity import (Index, bare_name, id_key, label, name_keys, names_of,
+                       number_of, platform_of, real_name, words_of)
 from .matching import match
 from .people import _TEST_STUDENT, CANVAS, MOODLE, PLAIN, Person, Roster
 
@@ -125,6 +125,7 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
     """Everyone who submitted or is on a list, and warnings."""
     rosters = [one.roster for one in kept]
     rows = [dataclasses.replace(one, meta=dict(one.meta)) for one in graded]
+    warnings = _flag_shared_numbers(rows)
     for roster in reversed(rosters):
         rows = _with_members(results, rows, roster)
     # One list may supply the id by which another list finds the student.
@@ -133,7 +134,6 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
         for one in rows:
             if one.student in people:
                 _identify(one, people[one.student], roster)
-    warnings: List[str] = []
     listed: Set[str] = set()
     matched: List[Tuple[Graded, Person, Roster]] = []
     taken = {one.student.lower() for one in rows}
@@ -174,6 +174,25 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
             "not-listed", "not listed in {}: {}", " or ".join(names),
             "; ".join(unlisted)))
     return sorted(rows, key=lambda one: one.student), warnings
+
+
+def _flag_shared_numbers(rows: Sequence[Graded]) -> List[str]:
+    """A student may type another's number. It then identifies neither."""
+    holders: Dict[str, List[Graded]] = {}
+    for row in rows:
+        if number_of(row) and not platform_of(row):
+            holders.setdefault(id_key(number_of(row)), []).append(row)
+    warnings = []
+    for sharers in holders.values():
+        if len(sharers) > 1:
+            for row in sharers:
+                row.meta["shared_number"] = number_of(row)
+            warnings.append(notice(
+                "shared-number", "{} have the same student number, {}, and "
+                "each keeps a separate upload; correct the number on the "
+                "platform, and download again",
+                " and ".join(map(real_name, sharers)), number_of(sharers[0])))
+    return warnings
 
 
 def _mixed_up(rows: Sequence[Graded],

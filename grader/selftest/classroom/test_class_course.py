@@ -12,6 +12,7 @@ from paths import ROOT
 
 SLOW = 5
 COURSE = """[course]
+question_points = 0
 zone = {zone}
 roster = roster.csv
 {course}

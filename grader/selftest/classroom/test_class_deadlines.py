@@ -17,8 +17,8 @@ from packing.archive import Entry
 from paths import ROOT
 
 SLOW = 10
-HEAD = ("[course]\nzone = UTC\n[late]\npercent_a_day = 10\nfree_days = 1\n"
-        "closed_after_days = 5\n")
+HEAD = ("[course]\nzone = UTC\nquestion_points = 0\n"
+        "[late]\npercent_a_day = 10\nfree_days = 1\nclosed_after_days = 5\n")
 FIRST = ("due = 2025-03-01\nparts = A\ncolumn = 2a\n"
          "extensions = bob: 2025-03-05\n")
 LAST = "due = 2025-03-10\ncolumn = 2b\n"

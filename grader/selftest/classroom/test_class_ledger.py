@@ -16,7 +16,7 @@ from transcripts import assert_transcript
 
 SLOW = 5
 COURSE = ("[course]\nname = C\nzone = UTC\nroster = roster.csv\n"
-          "secret = secret\n[lab rpc]\n[lab election]\n")
+          "question_points = 0\nsecret = secret\n[lab rpc]\n[lab election]\n")
 EXPORT = ("Student,ID,SIS Login ID,Section,Lab 1 (51),Lab 2 (52)\n"
           "Points Possible,,,,10,10\n"
           '"Alder, Ann",91,ann,A,{},\n"Birch, Bob",92,bob,A,{},\n')

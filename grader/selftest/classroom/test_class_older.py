@@ -223,8 +223,10 @@ class Older(Results):
         (top / "moved/course.ini").unlink()
         self.assertEqual(self.play(ROOT, "moved", [
             ({}, "--report election-results --accept")]), wanted[1:2])
+        course = COURSE.replace("[late]", "question_points = 0\n[late]")
         self.assertEqual(self.play(ROOT, "dropped", [
-            ({"roster.csv": "id\nada\n"}, "--term --out term.csv")]),
+            ({"roster.csv": "id\nada\n", "course.ini": course},
+             "--term --out term.csv")]),
             wanted[1:2], self.said)
         self.assertIn("cem: 0 of 10 -> dropped", self.said)
 

@@ -258,6 +258,9 @@ class ManualPoints(Class):
         self.assertIn("ann: 7 for 'Q'; bob: 7 for 'Q'", said)
 
     def test_the_kits_table_is_declared(self):
+        course = pathlib.Path("course.ini")
+        course.write_text(
+            course.read_text().replace("question_points = 0", ""))
         self.write("d/ann/1-rpc/answers.md", "An answer")
         self.upload(ann=(2, 10))
         table = pathlib.Path("rpc-results/answers/points.csv")

@@ -13,7 +13,8 @@ from classroom.intake import (_brightspace_names, _canvas_names, classroom50,
 from classroom.results import store
 from instant_class import InstantClass
 
-COURSE = ("[course]\nname = C\nzone = UTC\n[late]\npercent_a_day = 10\n"
+COURSE = ("[course]\nname = C\nzone = UTC\nquestion_points = 0\n"
+          "[late]\npercent_a_day = 10\n"
           "closed_after_days = 3\n[lab election]\ndue = 2026-10-15\n"
           "[lab rpc]\ndue = 2026-10-01\n")
 SCORES = ("username,first_name,last_name,email,section,score,max_score,"

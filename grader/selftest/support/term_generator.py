@@ -266,7 +266,7 @@ class Term(Checks):
             for name in facts.students if name not in self.facts.dropped))
         self.write("course.ini", "\n".join([
             "[course]\nname = C\nzone = UTC\nroster = roster.csv",
-            "secret = secret",
+            "secret = secret\nquestion_points = 0",
             f"partners = {', '.join(facts.team)}\n[late]",
             keys(facts.late),
             *(f"[lab {name}]\ndue = {time(name, 0)}\n{keys(lab.late)}"
@@ -284,7 +284,8 @@ class Term(Checks):
         self.log.append(f"$ {' '.join(map(str, words))}\n{said}")
         if status != 2:
             self.test.assertEqual(
-                status, bool(re.search("(?m)^(warning|note): ", said)))
+                status, bool(re.search(
+                    "(?m)^(warning|note|Uploads are withheld): ", said)))
         return status, said
 
     def checked(self, *words, statuses=(0, 1)):
