@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import string
 from collections import Counter
-from typing import Dict, List, Mapping, Sequence
+from typing import Awaitable, Callable, Dict, List, Mapping, Optional, Sequence
 
 from conclave import Frame
 from conclave.common.table import Table
@@ -22,7 +22,7 @@ BUDGETS = {MESSAGES: 20, BYTES: 8000, SHARE: 20, DELAY: 2000}
 FAULTY_BUDGETS = {**BUDGETS, DELAY: 4000}
 
 _WRITES, _WRITE_MS, _TAIL_MS = 400, 20, 2000
-_WRITES_PER_INCREMENT = 16
+_WRITES_PER_INCREMENT, _WRITES_PER_OVERWRITE = 16, 4
 _LINK_MS = 100
 _IDLE_S, _ELEMENTS_PER_COMMAND = 40, 100
 
@@ -82,13 +82,17 @@ async def delay_after_outage_ms(c: Cluster, model: Model) -> float:
     return await _delay_ms(c, model.running(), added_ms)
 
 
-async def measure(c: Cluster, model: Model) -> Dict[str, float]:
+async def measure(c: Cluster, model: Model,
+                  overwrite: Optional[Callable[[int], Awaitable[None]]] = None
+                  ) -> Dict[str, float]:
     start, nodes = len(c.frames), model.running()
     added_ms: Dict[bytes, float] = {}
     with c.story.quiet():
         for count in range(_WRITES):
             node, element = c.rng.choice(nodes), _element(c)
-            if count % _WRITES_PER_INCREMENT:
+            if overwrite and count % _WRITES_PER_OVERWRITE == 1:
+                await overwrite(node)
+            elif count % _WRITES_PER_INCREMENT:
                 added_ms[element] = c.now_ms()
                 await model.add(node, element)
             else:

@@ -1,0 +1,179 @@
+"""Sends overwrites, and checks the cells that the nodes show.
+
+Each write has its own value, so a cell's value says which write it shows. The
+model records what happened before what. It never predicts which of two
+concurrent writes wins.
+"""
+
+from __future__ import annotations
+
+import itertools
+from typing import Dict, FrozenSet, List, NamedTuple, Optional, Sequence, Set
+
+from conclave import Cluster, Failure
+from conclave.observed.history import listed
+
+from ._model import AVAILABLE, LIMIT_S, Model
+
+CELLS = range(8)
+AGREE = ("connected nodes show the same cells within 20 s, and keep written "
+         "cells (labs/13-gossip/README.md, Task 12)")
+REPLACES = ("a write replaces every write that happened before it "
+            "(labs/13-gossip/README.md, Task 13)")
+WHOLE = ("a write of several cells stays whole, and takes the same order in each "
+         "(labs/13-gossip/README.md, Task 14)")
+
+
+class Overwrite(NamedTuple):
+    node: int
+    value: int
+    # By cell, the values of the writes to it that happened before this one.
+    replaced: Dict[int, FrozenSet[int]]
+
+    def __str__(self) -> str:
+        return (f"node {self.node}'s write of {self.value} to "
+                f"{listed('cell', sorted(self.replaced))}")
+
+
+class Cells(Model):
+    """Without `is_causal`, any write may win against any other."""
+
+    def __init__(self, c: Cluster, is_causal: bool = True):
+        super().__init__(c, base=4)
+        self._is_causal = is_causal
+        self._writes: Dict[int, Overwrite] = {}  # by value
+        self._unused = c.rng.sample(range(1000, 10_000), 1000)
+        self._showing: Dict[int, List[int]] = {}
+        # For each node and cell, the values that the node has shown in this
+        # run, and the replaced values with a write that replaced them.
+        self._seen: Dict[int, List[Set[int]]] = {}
+        self._outdated: Dict[int, List[Dict[int, Overwrite]]] = {}
+        for node in c.ids:
+            self._forget(node)
+
+    def _forget(self, node: int) -> None:
+        self._seen[node] = [{0} for _ in CELLS]
+        self._outdated[node] = [{} for _ in CELLS]
+
+    async def kill(self, node: int) -> None:
+        await super().kill(node)
+        self._forget(node)
+
+    async def put(self, node: int, *cells: int, value: Optional[int] = None
+                  ) -> int:
+        """Returns the value. The values are in no order."""
+        value = self._unused.pop() if value is None else value
+        replaced = {cell: frozenset({*self._seen[node][cell],
+                                     *self._outdated[node][cell]})
+                    for cell in cells}
+        self._writes[value] = Overwrite(node, value, replaced)
+        shown = await self._ask(node, "PUT", value, *cells)
+        for cell in cells:
+            if shown[cell] != value:
+                raise Failure(
+                    f"node {node} shows its own write of {value} at once",
+                    f"cell {cell} shows {shown[cell]}", rule=AVAILABLE,
+                    node=node)
+        self._check_reply(node, shown)
+        return value
+
+    async def show(self, node: int) -> List[int]:
+        """Reads a node's cells, and checks what must hold at any time."""
+        with self._c.story.quiet():
+            shown: List[int] = await self._ask(node, "CELLS")
+        self._check_reply(node, shown)
+        return shown
+
+    def _check_reply(self, node: int, shown: List[int]) -> None:
+        self._showing[node] = shown
+        for cell, value in enumerate(shown):
+            write = self._writes.get(value)
+            if value and not (write and cell in write.replaced):
+                raise Failure(
+                    f"cell {cell} shows a value that a client wrote to it",
+                    f"node {node} shows {value}", rule=AGREE, node=node)
+            outdated = self._outdated[node][cell]
+            if value in outdated:
+                raise self._returned(node, cell, value, outdated[value])
+            if write and value not in self._seen[node][cell]:
+                self._seen[node][cell].add(value)
+                older = write.replaced[cell] if self._is_causal else {0}
+                outdated.update(dict.fromkeys(older, write))
+
+    def _returned(self, node: int, cell: int, value: int, later: Overwrite
+                  ) -> Failure:
+        if not value:
+            return Failure(
+                f"node {node} keeps a write in cell {cell}, because it has "
+                f"shown {later}", "the cell shows 0 again", rule=AGREE,
+                node=node)
+        return Failure(
+            f"{later} replaces {self._writes[value]}, which happened before it",
+            f"node {node} has shown {later.value} in cell {cell}, and now "
+            f"shows {value}", rule=REPLACES, node=node,
+            hint="Compare what your messages say about these two writes. Why "
+                 "does the earlier one win?")
+
+    async def agree(self, nodes: Optional[Sequence[int]] = None) -> None:
+        """Waits until these connected nodes show the same cells."""
+        c, nodes = self._c, sorted(nodes or self.running())
+        end_ms, pause_ms = c.now_ms() + LIMIT_S * 1000, 50
+        while True:
+            is_over = c.now_ms() >= end_ms
+            shown = [await self.show(node) for node in nodes]
+            if shown.count(shown[0]) == len(shown):
+                break
+            if is_over:
+                raise self._disagreement(nodes)
+            await self.sleep(pause_ms)
+            pause_ms = min(pause_ms + 50, 1000)
+        c.note(f"{listed('node', nodes)} show the cells "
+               + " ".join(map(str, shown[0])))
+
+    def _disagreement(self, nodes: Sequence[int]) -> Failure:
+        cell = next(cell for cell in CELLS if len(
+            {self._showing[node][cell] for node in nodes}) > 1)
+        holders: Dict[int, List[int]] = {}
+        for node in nodes:
+            holders.setdefault(self._showing[node][cell], []).append(node)
+        states = [f"{value} at {listed('node', found)}"
+                  for value, found in holders.items()]
+        return Failure(
+            f"{listed('node', nodes)} show the same value in cell {cell}",
+            f"after {LIMIT_S} s, it is {'; '.join(states)}", rule=AGREE,
+            node=nodes[0],
+            hint="Check that every write reaches every node, and that all "
+                 "nodes choose the same one of any two writes.")
+
+    async def settle(self) -> None:
+        """Checks the cells at the end of the time that the nodes have to
+        converge. Until then, a write may still be on its way."""
+        for _ in range(LIMIT_S):
+            await self.sleep(1000)
+            for node in self.running():
+                await self.show(node)
+        nodes = self.running()
+        if any(self._showing[node] != self._showing[nodes[0]]
+               for node in nodes):
+            raise self._disagreement(nodes)
+        await self.agree()
+        self._check_whole_writes(nodes[0])
+
+    def _check_whole_writes(self, node: int) -> None:
+        shown = self._showing[node]
+        for cell, other in itertools.permutations(CELLS, 2):
+            write = self._writes.get(shown[cell])
+            rival = self._writes.get(shown[other])
+            if not write or other not in write.replaced or write is rival:
+                continue
+            observed = (f"in the end, cell {cell} shows {shown[cell]}, and "
+                        f"cell {other} shows {shown[other]}")
+            if shown[other] in write.replaced[other]:
+                raise Failure(f"{write} takes effect in all of its cells or in "
+                              "none", observed, rule=WHOLE, node=node)
+            if rival and cell in rival.replaced:
+                raise Failure(
+                    f"cells {cell} and {other} agree on the order of {write} "
+                    f"and {rival}", observed, rule=WHOLE, node=node,
+                    hint="Compare what decides the order of these two writes "
+                         "in one cell and in the other.")
