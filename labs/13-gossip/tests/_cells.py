@@ -20,8 +20,8 @@ AGREE = ("connected nodes show the same cells within 20 s, and keep written "
          "cells (labs/13-gossip/README.md, Task 12)")
 REPLACES = ("a write replaces every write that happened before it "
             "(labs/13-gossip/README.md, Task 13)")
-WHOLE = ("a write of several cells stays whole, and takes the same order in each "
-         "(labs/13-gossip/README.md, Task 14)")
+WHOLE = ("a write of several cells stays whole, and takes the same order in "
+         "each (labs/13-gossip/README.md, Task 14)")
 
 
 class Overwrite(NamedTuple):
@@ -108,7 +108,8 @@ class Cells(Model):
                 f"shown {later}", "the cell shows 0 again", rule=AGREE,
                 node=node)
         return Failure(
-            f"{later} replaces {self._writes[value]}, which happened before it",
+            f"{later} replaces {self._writes[value]}, which happened "
+            "before it",
             f"node {node} has shown {later.value} in cell {cell}, and now "
             f"shows {value}", rule=REPLACES, node=node,
             hint="Compare what your messages say about these two writes. Why "
@@ -169,8 +170,8 @@ class Cells(Model):
             observed = (f"in the end, cell {cell} shows {shown[cell]}, and "
                         f"cell {other} shows {shown[other]}")
             if shown[other] in write.replaced[other]:
-                raise Failure(f"{write} takes effect in all of its cells or in "
-                              "none", observed, rule=WHOLE, node=node)
+                raise Failure(f"{write} takes effect in all of its cells or "
+                              "in none", observed, rule=WHOLE, node=node)
             if rival and cell in rival.replaced:
                 raise Failure(
                     f"cells {cell} and {other} agree on the order of {write} "
