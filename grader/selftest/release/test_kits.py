@@ -109,9 +109,11 @@ class Begun(unittest.TestCase):
 
     def test_a_merged_test_is_no_prerequisite_for_an_older_kit(self):
         course = COURSES["transactions"]
+        tests = [dataclasses.replace(test, needs=("any_order",))
+                 for test in course.tests]
         for kits, wanted in (self.kits(), True), (self.kits("", "1.1"), False):
             self.assertEqual(any("any_order" in one.needs for one in
-                                 kits.asked(course.lab, course.tests)), wanted)
+                                 kits.asked(course.lab, tests)), wanted)
 
     def test_a_rule_is_checked_from_the_kit_that_states_it(self):
         course = COURSES["lease"]
