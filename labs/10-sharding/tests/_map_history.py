@@ -15,7 +15,9 @@ from conclave.observed.key_history import command_events
 
 from .messages import PROPOSE, map_command, ranges
 
-_MAPS = ("maps", 0)  # the `subject` of a check
+# The `subject` of a check. With a map's number in place of 0, the history ends
+# when that map is written.
+_MAPS = ("maps", 0)
 _CHANGES = (b"JOIN", b"LEAVE")
 _CONTROLLERS = (*_CHANGES, b"MOVE", b"FINISH")
 _KV_DONE = b"\0"
@@ -47,8 +49,9 @@ def _outcome(call: Call) -> str:
     return f"{outcome} ({call.fate()})" if call.fate() else outcome
 
 
-def _write_events(run: FailedRun) -> List[Event]:
-    """The compare-and-sets that propose a plan, and those that finish one."""
+def _write_events(run: FailedRun, last_number: int) -> List[Event]:
+    """The compare-and-sets that propose a plan, and those that finish one, up
+    to the one that writes map `last_number`."""
     events = []
     written = None  # the number and the placement of the current map
     for call in run.calls_of(PROPOSE):
@@ -78,11 +81,19 @@ def _write_events(run: FailedRun) -> List[Event]:
             written = number, placement
         applied = call.reply or call.request
         events.append(Event(applied.time_us, node, text))
+        if is_done and number == last_number:
+            break
     return events
 
 
 def _map_history(run: FailedRun) -> Optional[History]:
-    events = _write_events(run) + command_events(
+    last_number = run.subject[1]
+    writes = _write_events(run, last_number)
+    events = writes + command_events(
         run, lambda command: _is_one_of(command, _CONTROLLERS))
-    return history_of(Subject("the maps"), events,
-                      run.faults({event.node for event in events}))
+    faults = run.faults({event.node for event in events})
+    end_us = writes[-1].time_us if last_number and writes else run.end_us
+    return history_of(
+        Subject("the maps"),
+        [event for event in events if event.time_us <= end_us],
+        [event for event in faults if event.time_us <= end_us])

@@ -38,14 +38,16 @@ def _installs(c: Cluster, after_number: int) -> Dict[int, Dict[int, int]]:
 
 
 def _check_plan(c: Cluster, what: str, before: Sequence[int],
-                after: Sequence[int], moves: int) -> None:
+                after: Sequence[int], moves: int, number: int = 0) -> None:
+    """`number` is that of the change's map, if it has only one."""
+    subject = _MAPS[0], number
     counts = Counter(after).values()
     change = f"from {_counts_text(before)} to {_counts_text(after)}"
-    c.check(max(counts) - min(counts) <= 1, subject=_MAPS,
+    c.check(max(counts) - min(counts) <= 1, subject=subject,
             expected=f"after {what}, the groups' numbers of shards differ by "
             "at most one", observed=f"it went {change}")
     fewest = _fewest_moves(before, set(after))
-    c.check(moves == fewest, subject=_MAPS,
+    c.check(moves == fewest, subject=subject,
             expected=f"{what} makes the fewest moves, which is {fewest}",
             observed=f"it made {moves}, {change}")
 
@@ -59,7 +61,7 @@ def _check_each_map(c: Cluster, first: List[Any]) -> None:
         for number, moved in _installs(c, first[0]).items():
             after = [moved.get(shard, group)
                      for shard, group in enumerate(before)]
-            _check_plan(c, f"map {number}", before, after, len(moved))
+            _check_plan(c, f"map {number}", before, after, len(moved), number)
             before = after
 
 

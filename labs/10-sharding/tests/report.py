@@ -99,7 +99,8 @@ def shard_of_key(key: bytes) -> int:
 def history(run: FailedRun) -> Optional[History]:
     named = [run.subject[1]] if run.subject[0] == "shard" else []
     keys = () if named else failed_keys(run)
-    if run.subject == _MAPS or _changes_groups(run) and not (named or keys):
+    if run.subject[0] == _MAPS[0] or (
+            _changes_groups(run) and not (named or keys)):
         return _map_history(run)
     shards = named or sorted(set(map(shard_of_key, keys))) or \
         shards_named(failed_command(run))[:3]
