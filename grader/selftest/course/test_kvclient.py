@@ -1,0 +1,158 @@
+"""Lab 14's oracle on generated histories, and labs that clash with lab 14."""
+
+import pathlib
+import random
+import sys
+import tempfile
+import unittest
+from unittest import mock
+
+from basics import lab_names
+from conclave import Message
+from conclave.common.failure import GraderError
+from conclave.course import discover
+from conclave.observed import frames
+from paths import ROOT
+
+discover.load_all(ROOT / "labs", ["kvclient"])
+rules = sys.modules["conclave_lab_14_kvclient.rules"]
+records = sys.modules["conclave_lab_14_kvclient._history"]
+SEEDS = range(100)
+
+
+class Run:
+    """Stands for a cluster whose clerks are correct. Holders take a lock in
+    turn, and each makes writes with all four outcomes."""
+
+    frames = nodes = ()
+
+    def __init__(self, seed):
+        self.rng = random.Random(seed)
+        self.history = records.history_of(self)
+        self.history.journal = b""
+        self.now_ms = 0
+        self.grants = []
+        for token in range(1, self.rng.randint(3, 5)):
+            self.grants.append(self.call(("LOCK", "door", 1000), reply=token))
+            outcomes = [records.DONE, records.NOT_DONE, records.UNKNOWN,
+                        records.FENCED] * 2
+            for outcome in self.rng.sample(outcomes, len(outcomes)):
+                self.write(outcome, self.grants[-1])
+            self.now_ms += 1000
+
+    def call(self, words, outcome=records.DONE, **fields):
+        self.now_ms += 10
+        operation = records.Operation("a clerk", 1, words, self.now_ms,
+                                      self.now_ms + 5, outcome, **fields)
+        self.history.operations.append(operation)
+        return operation
+
+    def write(self, outcome, grant):
+        item = b"w%d;" % len(self.history.operations)
+        if outcome == records.DONE or (outcome == records.UNKNOWN
+                                       and self.rng.random() < 0.5):
+            self.history.journal += item
+        self.call(("FENCED", "APPEND", "journal", item), outcome, item=item,
+                  grant=grant, reply=len(self.history.journal))
+
+    def any_write(self, *outcomes):
+        return self.rng.choice([write for write in self.history.operations
+                                if write.item and write.outcome in outcomes])
+
+    def violated(self):
+        return [rule.name for rule in (rules.true_outcome, rules.one_holder)
+                if rule.judge(self)]
+
+
+class Oracle(unittest.TestCase):
+    def check(self, spoil, *violated):
+        for seed in SEEDS:
+            run = Run(seed)
+            spoil(run)
+            self.assertEqual(run.violated(), list(violated), seed)
+
+    def test_true_outcomes_and_a_fresh_read_pass(self):
+        self.check(lambda run: run.call(("GET", "journal"),
+                                        reply=run.history.journal))
+
+    def test_a_second_execution_is_found(self):
+        def spoil(run):
+            run.history.journal += run.any_write(records.DONE).item
+
+        self.check(spoil, "true_outcome")
+
+    def test_a_refusal_of_an_executed_write_is_found(self):
+        def spoil(run):
+            run.any_write(records.DONE).outcome = run.rng.choice(
+                (records.NOT_DONE, records.FENCED))
+
+        self.check(spoil, "true_outcome")
+
+    def test_done_without_an_execution_is_found(self):
+        def spoil(run):
+            run.any_write(records.NOT_DONE).outcome = records.DONE
+
+        self.check(spoil, "true_outcome")
+
+    def test_another_commands_answer_is_found(self):
+        def spoil(run):
+            run.any_write(records.DONE).reply += 1
+
+        self.check(spoil, "true_outcome")
+
+    def test_a_stale_read_is_found(self):
+        def spoil(run):
+            missed = run.any_write(records.DONE).item
+            stale = run.history.journal.partition(missed)[0]
+            run.call(("GET", "journal"), reply=stale)
+
+        self.check(spoil, "true_outcome")
+
+    def test_a_former_holders_write_is_found(self):
+        self.check(lambda run: run.write(records.DONE, run.grants[-2]),
+                   "one_holder")
+
+    def test_a_token_that_does_not_rise_is_found(self):
+        self.check(lambda run: run.call(
+            ("LOCK", "door", 1000), reply=run.rng.choice(run.grants).reply),
+            "one_holder")
+
+    def test_a_second_holder_needs_a_release(self):
+        def take_twice(run, releases):
+            grant = run.call(("LOCK", "door", 1000), reply=10)
+            if releases:
+                run.call(("UNLOCK",), grant=grant)
+            run.call(("LOCK", "door", 1000), reply=11)
+
+        self.check(lambda run: take_twice(run, False), "one_holder")
+        self.check(lambda run: take_twice(run, True))
+
+
+class OwnLabs(unittest.TestCase):
+    def test_a_course_keeps_its_own_lab_14(self):
+        for own in "14-bank", "14-zab":
+            folders = sorted([own, "14-kvclient"])
+            self.assertEqual(lab_names.find("14", folders), own)
+            self.assertEqual(lab_names.find("kvclient", folders),
+                             "14-kvclient")
+
+    def test_a_course_keeps_its_own_lab_of_that_name(self):
+        with tempfile.TemporaryDirectory() as top:
+            labs = pathlib.Path(top, "labs")
+            for folder in "14-kvclient", "50-kvclient":
+                (labs / folder).mkdir(parents=True)
+                (labs / folder / "lab.mk").write_text("kvclient.below := kv\n")
+                self.assertEqual(lab_names.folders_in(labs), [folder])
+
+    def test_a_course_keeps_method_48_whichever_lab_loads_first(self):
+        ours, theirs = Message(48, "Clerk"), Message(48, "Bid")
+        for messages in (ours, theirs), (theirs, ours):
+            with mock.patch.dict(frames._known, clear=True):
+                frames.learn(messages)
+                self.assertEqual(frames.method_name(48), "Bid")
+                with self.assertRaisesRegex(GraderError, "already used"):
+                    frames.learn([Message(48, "Ask")])
+
+
+if __name__ == "__main__":
+    unittest.main()
