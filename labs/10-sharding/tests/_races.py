@@ -39,25 +39,33 @@ class _Write(NamedTuple):
     after: _State
 
 
-def _writes(shard: int) -> List[_Write]:
-    """Every op of kv.h that changes a key, alone and in a guarded block."""
-    missing, old, new = _State(None), _State(b"5"), _State(b"6")
-    expiring = _State(b"5", has_ttl=True)
+_MISSING, _OLD, _NEW = _State(None), _State(b"5"), _State(b"6")
+_EXPIRING = _State(b"5", has_ttl=True)
+# A command, and its key before and after it. Together, the two tables have
+# every op of kv.h that changes a key, alone or in a guarded block.
+_Table = Sequence[Tuple[str, _State, _State]]
+_VALUE_WRITES: _Table = (
+    ("SET {key} 6", _OLD, _NEW),
+    ("SET {key} 6 GET", _OLD, _NEW),
+    ("SETNX {key} 6", _MISSING, _NEW),
+    ("CAS {key} 0 6", _MISSING, _NEW),
+    ("APPEND {key} 6", _OLD, _State(b"56")),
+    ("INCR {key}", _OLD, _NEW),
+    ("DEL {key}", _OLD, _MISSING),
+    ("DEL {elsewhere} {key}", _OLD, _MISSING),
+    ("GETDEL {key}", _OLD, _MISSING),
+    ("MSET {key} 6 {key}+ 6", _OLD, _NEW),
+    ("MSETNX {key} 6 {key}+ 6", _MISSING, _NEW))
+_TTL_WRITES: _Table = (
+    (f"PEXPIRE {{key}} {HOUR_MS}", _OLD, _EXPIRING),
+    (f"SET {{key}} 5 PX {HOUR_MS}", _OLD, _EXPIRING),
+    ("PERSIST {key}", _EXPIRING, _OLD))
+
+
+def _writes(shard: int, table: _Table) -> List[_Write]:
+    """Gives each write of a table a key of its own."""
     writes = []
-    for number, (template, before, after) in enumerate((
-            ("SET {key} 6", old, new),
-            ("SET {key} 6 GET", old, new),
-            ("SETNX {key} 6", missing, new),
-            ("CAS {key} 0 6", missing, new),
-            ("APPEND {key} 6", old, _State(b"56")),
-            ("INCR {key}", old, new),
-            ("DEL {key}", old, missing),
-            ("DEL {elsewhere} {key}", old, missing),
-            ("GETDEL {key}", old, missing),
-            (f"PEXPIRE {{key}} {HOUR_MS}", old, expiring),
-            ("PERSIST {key}", expiring, old),
-            ("MSET {key} 6 {key}+ 6", old, new),
-            ("MSETNX {key} 6 {key}+ 6", missing, new))):
+    for number, (template, before, after) in enumerate(table):
         key = f"{{{key_in(shard)}}}{number}"
         text = template.format(
             key=key, elsewhere=key_in(_SHARD_THAT_STAYS, "other"))
@@ -73,7 +81,7 @@ async def _race(c: Cluster, shard: int, commands: Sequence[Sequence[Any]],
     freeze = ("SHARD", "FREEZE", shard, 2)
     writers = [(await c.client(1), words) for words in commands]
     first, controller = await c.client(1), await c.client(1)
-    waves = [[(first, slow_write)], writers]
+    waves: List[List[Any]] = [[(first, slow_write)], writers]
     waves.insert(2 if side == "before" else 1, [(controller, freeze)])
     await c.disk.set(1, sync_us=50_000)
     for wave in waves:
@@ -108,9 +116,9 @@ async def _check_write(c: Cluster, write: _Write, reply: Any,
             observed=f"the key {found}", hint=_HINT, violates="one-store")
 
 
-async def _check_writes_at_freeze(c: Cluster) -> None:
+async def _check_writes_at_freeze(c: Cluster, table: _Table) -> None:
     for shard, side in (6, "before"), (7, "after"):
-        writes = _writes(shard)
+        writes = _writes(shard, table)
         with c.story.quiet():
             await ask_together(c, 1, [
                 ("SET", write.key, write.before.value,
