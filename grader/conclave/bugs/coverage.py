@@ -26,6 +26,7 @@ from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
 from ..course import discover
 from ..course._deadline_names import lab_argument
+from ..course.deadline_steps import _optional_files
 from ..course.discover import Course
 from ..course.spec import HUNTING, SIM
 from ..engine import workers
@@ -85,6 +86,8 @@ class ProbedLab:
                         if one.file.startswith(f"{self.folder}/")]
         texts = []
         for path in sorted((root / "solution" / self.folder).glob("*.c")):
+            if path.name in _optional_files(root / "labs" / self.folder):
+                continue  # Only the steps' checks run it.
             file = f"{self.folder}/{path.name}"
             source = path.read_text(encoding="utf-8")
             found = statements.find(source)
