@@ -34,9 +34,9 @@ enum clerk_outcome {
  *     PROPOSED_OK          One answer per command is appended to answers.
  *     PROPOSED_NOT_LEADER  The node refused this attempt, and executed nothing.
  *     PROPOSED_BUSY        The same, at a leader that has too many proposals.
- *     PROPOSED_LOST        There was no reply, the node was unreachable, or it
- *                          lost its leadership. This attempt may have been
- *                          executed, or may be executed at any later time.
+ *     PROPOSED_LOST        The wait timed out or was cancelled, the node was
+ *                          unreachable, or it lost its leadership. This attempt
+ *                          may have been executed, or may be at any later time.
  *
  * Sets *leader to the id of the node that the reply names as the leader, or to
  * NO_NODE. That information can be stale. Even if the network duplicates frames,
@@ -73,7 +73,7 @@ uint64_t await_lock_try(struct clerk *clerk, struct bytes name,
                         uint32_t ttl_ms);
 
 /* Like await_clerk, but the command takes effect only while the token holds the
- * lock. The token is one that await_lock_try returned to this clerk. */
+ * lock. The token is a nonzero one that await_lock_try returned to this clerk. */
 enum clerk_outcome await_lock_use(struct clerk *clerk, struct bytes name,
                                   uint64_t token, struct kv_command command,
                                   struct buf *answer);
