@@ -40,7 +40,7 @@ enum clerk_outcome {
  *
  * Sets *leader to the id of the node that the reply names as the leader, or to
  * NO_NODE. That information can be stale. Even if the network duplicates frames,
- * one attempt reaches await_kv only once.
+ * one attempt reaches await_kv only once. A clerk may make attempts concurrently.
  */
 enum proposed await_kv_at(int node, const struct kv_command commands[],
                           uint32_t count, uint32_t timeout_ms, int *leader,

@@ -18,6 +18,8 @@ def command_text(command: Command) -> str:
         f"{name} {command.fields[name]}"
         for name in ("session", "sequence", "version")
         if name in command.fields]
+    if command.name == "CHECK":
+        fields.append(f"amount {command.fields.get('amount', 0)}")
     return f"{command} ({', '.join(fields)})" if fields else str(command)
 
 
