@@ -93,7 +93,7 @@ class ShownFailure(Planted):
                 ("store_term_at(", "0 * store_term_at(", [])):
             self.change(right, wrong)
             screen = self.screen(*tests, CONCLAVE_SUSPECTS="1")
-            self.assertIn(chosen_failure(screen), check or [
+            self.assertIn(chosen_failure(self.output), check or [
                 test["name"] for test in self.results["labs"][0]["tests"]])
             self.assertEqual(
                 re.findall(r"FAILED (\S+) \(a step's check", screen), check)
@@ -107,4 +107,5 @@ class ShownFailure(Planted):
         screen = self.grade("--only=stands", "--world=sim", "--html", pages)
         page = (pages / "election-stands-sim.html").read_text()
         hint = timeline.data_of(page)["test"]["hint"]
-        self.assertIn(f" hint {hint} test of ", screen)
+        self.assertIn(f" hint {hint} ", screen)
+        self.assertIn("is freed", hint)

@@ -23,8 +23,9 @@ class Suspects(Planted):
         screen = self.grade(*args, **{
             "CONCLAVE_SUSPECTS": "1", "CONCLAVE_MEMORY_CHECKS": "0",
             **environment})
-        rows = re.findall(r"\.c:(\d+) (\w+)",
-                          screen.partition(" suspects ")[2])
+        field = re.split(" (?:your log|state|disk|history|steps) ",
+                         screen.partition(" suspects ")[2])[0]
+        rows = re.findall(r"\.c:(\d+) (\w+)", field)
         self.assertEqual(" suspects " in screen, bool(rows), screen)
         lines = self.file.read_text().split("\n")
         for number, name in rows:
