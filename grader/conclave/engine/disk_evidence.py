@@ -80,11 +80,7 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
         and not any(isinstance(event, Error) for event in history.events) \
         and not result.evidence.disk_failed \
         and all(text != "spoil" for _, _, text in scene.record.notes)
-    result.evidence._refused = {
-        outcome: f"node {error.node}'s {disk_text._noun(error.kind)} of "
-                 f"{error.name} at {error.time_us / 1e6:.3f} s"
-        for outcome, error in history._refused
-        if history.is_complete and scene.culprit in (None, error.node)}
+    result.evidence._refused = disk_text._refusals(history, scene.culprit)
     result.evidence.has_own_files = any(
         not one.name.startswith("memstore.")
         for one in history.changes.values())

@@ -17,6 +17,7 @@ from .summary import plural
 
 MAX_FAULTS = 3       # in a summary
 MAX_GROUPS = 3       # of changes, in one sentence
+_MAX_REFUSALS = 4    # for one outcome
 _OLD_US = 50         # a change of this age was not about to be synced
 _SAME_TIME_US = 2    # times that went through a float may differ this much
 _MADE = {"write": "written", "truncate": "truncated", "create": "created",
@@ -80,6 +81,19 @@ def timeline_rows(history: DiskHistory) -> List[List[object]]:
              "sync" if isinstance(event, Sync) else "change", describe(event)]
             for event in history.events
             if not isinstance(event, Crash) or event.losses]
+
+
+def _refusals(history: DiskHistory, culprit: Optional[int]) -> Dict[str, str]:
+    """By outcome, the last few operations that got it. The very last may be
+    harmless, such as the removal of a file that need not exist."""
+    found: Dict[str, List[str]] = {}
+    for outcome, error in history._refused if history.is_complete else ():
+        if culprit in (None, error.node):
+            found.setdefault(outcome, []).append(
+                f"{_noun(error.kind)} of {error.name}")
+    return {outcome: ", ".join(
+        reversed(list(dict.fromkeys(reversed(texts)))[:_MAX_REFUSALS]))
+        for outcome, texts in found.items()}
 
 
 def _is_fault(event: Event) -> bool:
