@@ -41,6 +41,8 @@ def used():
 
 def missing(page):
     names = listed(page)
+    # Students get known_map from routing.h, and the kit from its own header.
+    names["sharding_app.h"] = names["routing.h"]
     return sorted(f"{header}: {name}" for header, wanted in used()
                   for name in wanted - names.get(header, set()))
 
