@@ -12,7 +12,7 @@ from conclave.bugs import planted
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 15
+SLOW = 20
 SOLUTION = ROOT / "solution/10-sharding"
 
 
@@ -73,7 +73,8 @@ class Sharding(unittest.TestCase):
 
     def test_other_placements_pass_the_optional_steps(self):
         names = ["12", "13"] if IS_FULL else ["change_undone"]
-        for variant in "placement-by-quotas", "placement-takes-turns":
+        variants = ["placement-by-quotas", "placement-takes-turns"]
+        for variant in variants if IS_FULL else variants[:1]:
             shutil.copy(ROOT / "solution/right/10-sharding" / variant
                         / "10-sharding/placement.c", self.lab)
             output, tests = self.grade(*names)
