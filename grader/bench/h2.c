@@ -18,16 +18,18 @@
  * DATA is missing, the answer is an error. Nothing is compressed by us, and
  * what etcd compresses is not looked at.
  */
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
+
+#include "tcp_client.h"
+#include "times.h"
 
 #define KEYS        100000
 #define MAX_CLIENTS 1024
-#define MAX_VALUE   4096 /* bytes of one */
-#define READ_BYTES  (256 << 10)
+#define MAX_VALUE   4096       /* bytes of one */
 #define HEAD_BYTES  9          /* of a frame */
 #define MAX_FRAME   16384      /* bytes of its content */
 #define WINDOW      0x3fffffff /* bytes that etcd may send unasked */
@@ -62,7 +64,6 @@ struct out {
 
 static uv_loop_t *loop;
 static struct client clients[MAX_CLIENTS];
-static char read_memory[READ_BYTES];
 static char value[MAX_VALUE]; /* what is written */
 static size_t value_bytes;    /* its length */
 static bool is_put;           /* SET, not GET */
@@ -70,15 +71,7 @@ static long wanted;           /* requests in all */
 static long sent;             /* so far */
 static long answered;         /* so far */
 static long errors;           /* so far */
-static uint32_t *took_us;     /* by answer */
-
-static void check(int outcome, const char *what)
-{
-    if (outcome < 0) {
-        fprintf(stderr, "h2: cannot %s: %s\n", what, uv_strerror(outcome));
-        exit(1);
-    }
-}
+static uint64_t *took_us;     /* by answer */
 
 /* ---- Bytes --------------------------------------------------------------- */
 
@@ -167,8 +160,7 @@ static void send_out(struct client *client, const struct out *out)
 
     if (uv_try_write((uv_stream_t *)&client->tcp, &buf, 1) == (int)out->len)
         return;
-    fprintf(stderr, "h2: a request did not fit into the socket's buffer\n");
-    exit(1);
+    errx(1, "a request did not fit into the socket's buffer");
 }
 
 static void send_request(struct client *client)
@@ -188,7 +180,7 @@ static void send_request(struct client *client)
 
 static void count_answer(struct client *client, bool is_good)
 {
-    took_us[answered++] = (uint32_t)((uv_hrtime() - client->sent_at) / 1000);
+    took_us[answered++] = (uv_hrtime() - client->sent_at) / 1000;
     if (!is_good && errors++ == 0)
         fprintf(stderr, "h2: etcd refuses a request\n");
     if (answered == wanted)
@@ -216,8 +208,7 @@ static void take_frame(struct client *client, const uint8_t *frame, size_t len)
         put(&out, frame + HEAD_BYTES, len);
         send_out(client, &out);
     } else if (type == GOAWAY) {
-        fprintf(stderr, "h2: etcd ends the connection\n");
-        exit(1);
+        errx(1, "etcd ends the connection");
     }
 }
 
@@ -232,20 +223,13 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
             continue;
         const uint8_t *part = client->part;
         size_t content = (size_t)part[0] << 16 | (size_t)part[1] << 8 | part[2];
-        if (content > MAX_FRAME) {
-            fprintf(stderr, "h2: a frame of %zu bytes\n", content);
-            exit(1);
-        }
+        if (content > MAX_FRAME)
+            errx(1, "a frame of %zu bytes", content);
         if (client->part_len == HEAD_BYTES + content) {
             client->part_len = 0;
             take_frame(client, part, content);
         }
     }
-}
-
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
-{
-    *buf = uv_buf_init(read_memory, READ_BYTES);
 }
 
 static void on_connected(uv_connect_t *connecting, int status)
@@ -254,9 +238,7 @@ static void on_connected(uv_connect_t *connecting, int status)
     struct out out = {.len = 0};
 
     check(status, "connect");
-    uv_tcp_nodelay(&client->tcp, 1);
-    check(uv_read_start((uv_stream_t *)&client->tcp, on_alloc, on_read),
-          "read");
+    start_reading(&client->tcp, on_read);
     put(&out, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 24);
     put_head(&out, 0, SETTINGS, 0, 0);
     put_head(&out, 4, WINDOW_UPDATE, 0, 0);
@@ -268,26 +250,12 @@ static void on_connected(uv_connect_t *connecting, int status)
 
 /* ---- The run ------------------------------------------------------------- */
 
-static int compare(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-
-    return x < y ? -1 : x > y;
-}
-
 static void connect_all(long count, int port)
 {
-    struct sockaddr_in address;
-
-    uv_ip4_addr("127.0.0.1", port, &address);
     for (long i = 0; i < count; i++) {
         struct client *client = &clients[i];
-        uv_tcp_init(loop, &client->tcp);
         client->tcp.data = client->connecting.data = client;
-        check(uv_tcp_connect(&client->connecting, &client->tcp,
-                             (const struct sockaddr *)&address, on_connected),
-              "connect");
+        connect_to(port, &client->tcp, &client->connecting, on_connected);
     }
 }
 
@@ -303,10 +271,8 @@ int main(int argc, char **argv)
     value_bytes = strtoul(argv[4], NULL, 10);
     is_put = strcmp(argv[5], "SET") == 0;
     if (count < 1 || count > MAX_CLIENTS || wanted < 1 ||
-        value_bytes > MAX_VALUE) {
-        fprintf(stderr, "h2: a number is out of range\n");
-        return 2;
-    }
+        value_bytes > MAX_VALUE)
+        errx(2, "a number is out of range");
     memset(value, 'v', sizeof value);
     took_us = calloc((size_t)wanted, sizeof *took_us);
     loop = uv_default_loop();
@@ -314,8 +280,8 @@ int main(int argc, char **argv)
     connect_all(count, atoi(argv[1]));
     uv_run(loop, UV_RUN_DEFAULT);
     uint64_t total_us = (uv_hrtime() - started) / 1000;
-    qsort(took_us, (size_t)wanted, sizeof *took_us, compare);
-    printf("%ld %llu %u %u %ld\n", wanted, (unsigned long long)total_us,
+    qsort(took_us, (size_t)wanted, sizeof *took_us, compare_times);
+    printf("%ld %" PRIu64 " %" PRIu64 " %" PRIu64 " %ld\n", wanted, total_us,
            took_us[wanted / 2], took_us[wanted * 99 / 100], errors);
     return 0;
 }

@@ -12,16 +12,18 @@
  *
  * The words MIX # @ send SET # @ and GET # in turn.
  */
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
+
+#include "tcp_client.h"
+#include "times.h"
 
 #define KEYS          100000
 #define MAX_CLIENTS   1024
 #define MAX_VALUE     (32 << 10) /* bytes of one */
-#define READ_BYTES    (256 << 10)
 #define MAX_REPLY     4096 /* bytes of a part of a reply that is looked at */
 #define MAX_KEY_BYTES 24
 
@@ -39,7 +41,6 @@ struct client {
 
 static uv_loop_t *loop;
 static struct client clients[MAX_CLIENTS];
-static char read_memory[READ_BYTES];
 static char *value;         /* what @ stands for */
 static long value_bytes;    /* its length */
 static size_t request_room; /* bytes that a request takes at most */
@@ -51,15 +52,7 @@ static long sent;           /* so far */
 static long answered;       /* so far */
 static long errors;         /* so far */
 static uint64_t started;    /* nanoseconds */
-static uint32_t *took_us;   /* by answer */
-
-static void check(int outcome, const char *what)
-{
-    if (outcome < 0) {
-        fprintf(stderr, "load: cannot %s: %s\n", what, uv_strerror(outcome));
-        exit(1);
-    }
-}
+static uint64_t *took_us;   /* by answer */
 
 /* Writes one word as a bulk string; returns its end. */
 static char *put_word(char *out, const char *word, long len)
@@ -120,14 +113,13 @@ static void send_batch(struct client *client)
         free(batch);
         return;
     }
-    fprintf(stderr, "load: a batch did not fit into the socket's buffer\n");
-    exit(1);
+    errx(1, "a batch did not fit into the socket's buffer");
 }
 
 /* A whole reply has come. */
 static void count_answer(struct client *client)
 {
-    took_us[answered++] = (uint32_t)((uv_hrtime() - client->sent_at) / 1000);
+    took_us[answered++] = (uv_hrtime() - client->sent_at) / 1000;
     if (answered == wanted)
         uv_stop(loop);
     if (--client->open == 0)
@@ -189,28 +181,13 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
     }
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
-{
-    *buf = uv_buf_init(read_memory, READ_BYTES);
-}
-
 static void on_connected(uv_connect_t *connecting, int status)
 {
     struct client *client = connecting->data;
 
     check(status, "connect");
-    uv_tcp_nodelay(&client->tcp, 1);
-    check(uv_read_start((uv_stream_t *)&client->tcp, on_alloc, on_read),
-          "read");
+    start_reading(&client->tcp, on_read);
     send_batch(client);
-}
-
-static int compare(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-
-    return x < y ? -1 : x > y;
 }
 
 int main(int argc, char **argv)
@@ -221,7 +198,6 @@ int main(int argc, char **argv)
         return 2;
     }
     long client_count = strtol(argv[2], NULL, 10);
-    struct sockaddr_in address;
 
     pipeline = strtol(argv[3], NULL, 10);
     wanted = strtol(argv[4], NULL, 10);
@@ -229,10 +205,8 @@ int main(int argc, char **argv)
     words = argv + 6;
     word_count = argc - 6;
     if (client_count < 1 || client_count > MAX_CLIENTS || pipeline < 1 ||
-        wanted < 1 || value_bytes < 0 || value_bytes > MAX_VALUE) {
-        fprintf(stderr, "load: a number is out of range\n");
-        return 2;
-    }
+        wanted < 1 || value_bytes < 0 || value_bytes > MAX_VALUE)
+        errx(2, "a number is out of range");
     request_room = 32;
     for (int i = 0; i < word_count; i++)
         request_room += strlen(words[i]) + (size_t)value_bytes + 64;
@@ -240,20 +214,17 @@ int main(int argc, char **argv)
     memset(value, 'v', (size_t)value_bytes + 1);
     took_us = calloc((size_t)wanted, sizeof *took_us);
     loop = uv_default_loop();
-    uv_ip4_addr("127.0.0.1", atoi(argv[1]), &address);
     started = uv_hrtime();
     for (long i = 0; i < client_count; i++) {
         struct client *client = &clients[i];
-        uv_tcp_init(loop, &client->tcp);
         client->tcp.data = client->connecting.data = client;
-        check(uv_tcp_connect(&client->connecting, &client->tcp,
-                             (const struct sockaddr *)&address, on_connected),
-              "connect");
+        connect_to(atoi(argv[1]), &client->tcp, &client->connecting,
+                   on_connected);
     }
     uv_run(loop, UV_RUN_DEFAULT);
     uint64_t total_us = (uv_hrtime() - started) / 1000;
-    qsort(took_us, (size_t)wanted, sizeof *took_us, compare);
-    printf("%ld %llu %u %u %ld\n", wanted, (unsigned long long)total_us,
+    qsort(took_us, (size_t)wanted, sizeof *took_us, compare_times);
+    printf("%ld %" PRIu64 " %" PRIu64 " %" PRIu64 " %ld\n", wanted, total_us,
            took_us[wanted / 2], took_us[wanted * 99 / 100], errors);
     return 0;
 }

@@ -5,11 +5,10 @@
  * a function that does nothing is called as often. Prints nanoseconds of each,
  * and of a whole await_yield: into the queue, to the main stack, and on.
  */
-#define _POSIX_C_SOURCE 200809L
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
+#include <uv.h>
 
 #include "co.h"
 #include "co_switch.h"
@@ -39,14 +38,6 @@ void node_fatal(const char *format, ...)
     exit(1);
 }
 
-static double now_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec * 1e9 + (double)now.tv_nsec;
-}
-
 static void other(void)
 {
     for (;;)
@@ -57,10 +48,10 @@ static double switch_ns(void)
 {
     other_at = co_switch_prepare(malloc(STACK_BYTES), STACK_BYTES, other);
 
-    double start = now_ns();
+    uint64_t start = uv_hrtime();
     for (long i = 0; i < ROUNDS; i++)
         co_switch(&main_at, other_at);
-    return (now_ns() - start) / ROUNDS / 2;
+    return (double)(uv_hrtime() - start) / ROUNDS / 2;
 }
 
 __attribute__((noinline)) static void bare(void)
@@ -70,10 +61,10 @@ __attribute__((noinline)) static void bare(void)
 
 static double call_ns(void)
 {
-    double start = now_ns();
+    uint64_t start = uv_hrtime();
     for (long i = 0; i < ROUNDS; i++)
         bare();
-    return (now_ns() - start) / ROUNDS;
+    return (double)(uv_hrtime() - start) / ROUNDS;
 }
 
 static void yielder(void *unused)
@@ -87,9 +78,9 @@ static double yield_ns(void)
     co_spawn("one", yielder, NULL);
     co_spawn("two", yielder, NULL);
 
-    double start = now_ns();
+    uint64_t start = uv_hrtime();
     co_run();
-    return (now_ns() - start) / (ROUNDS / 2);
+    return (double)(uv_hrtime() - start) / (ROUNDS / 2);
 }
 
 int main(void)

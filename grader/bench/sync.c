@@ -12,28 +12,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
+#include <uv.h>
+
+#include "times.h"
 
 #define FILE_BYTES (4 << 20)
 #define MOST       1000000 /* syncs */
 
-static uint32_t took_us[MOST];
+static uint64_t took_us[MOST];
 
 static uint64_t now_us(void)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
-static int compare(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-
-    return x < y ? -1 : x > y;
+    return uv_hrtime() / 1000;
 }
 
 static void check(int good, const char *what)
@@ -69,12 +60,12 @@ int main(int argc, char **argv)
         uint64_t start_us = now_us();
         check(pwrite(fd, bytes, len, at) == (ssize_t)len, "pwrite");
         check(fdatasync(fd) == 0, "fdatasync");
-        took_us[count++] = (uint32_t)(now_us() - start_us);
+        took_us[count++] = now_us() - start_us;
         at = at + 2 * (off_t)len > FILE_BYTES ? 0 : at + (off_t)len;
     }
     uint64_t total_us = now_us() - begun_us;
-    qsort(took_us, count, sizeof took_us[0], compare);
-    printf("%u %llu %u\n", count, (unsigned long long)total_us,
-           took_us[count / 2]);
+    qsort(took_us, count, sizeof took_us[0], compare_times);
+    printf("%u %llu %llu\n", count, (unsigned long long)total_us,
+           (unsigned long long)took_us[count / 2]);
     return 0;
 }
