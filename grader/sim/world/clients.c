@@ -112,13 +112,13 @@ long clients_write(struct host *host, uint64_t number, const void *data,
 
 /* ---- Who does not read, is not given anything --------------------------- */
 
-/* Keeps what arrives at an end that does not read: 0 the node, 1 the test. */
-static bool hold(struct client *client, int end, const struct event *event)
+/* Keeps what arrives at a node that does not read. */
+static bool hold(struct client *client, const struct event *event)
 {
-    struct event **last = &client->held[end];
+    struct event **last = &client->held;
     struct event *copy;
 
-    if (!client->is_shut[end])
+    if (!client->is_shut)
         return false;
     while (*last != NULL)
         last = &(*last)->next;
@@ -131,29 +131,16 @@ static bool hold(struct client *client, int end, const struct event *event)
     return true;
 }
 
-static void set_reading(struct client *client, int end, bool is_wanted)
-{
-    struct event **ignored;
-
-    client->is_shut[end] = !is_wanted;
-    if (is_wanted)
-        world_put_held(client->host, &client->held[end], &ignored);
-}
-
 void clients_read(struct host *host, uint64_t number, bool is_wanted)
 {
     struct client *client = find_open(host, number);
+    struct event **ignored;
 
-    if (client != NULL)
-        set_reading(client, 0, is_wanted);
-}
-
-void world_client_read(struct world *world, uint64_t number, bool is_wanted)
-{
-    struct client *client = find(world, number);
-
-    if (client != NULL)
-        set_reading(client, 1, is_wanted);
+    if (client == NULL)
+        return;
+    client->is_shut = !is_wanted;
+    if (is_wanted)
+        world_put_held(host, &client->held, &ignored);
 }
 
 /* The test reads: the node may learn that there is room. */
@@ -175,13 +162,12 @@ static void read_answer(struct client *client, const struct event *event)
 void clients_free(struct world *world)
 {
     for (uint64_t i = 0; i < world->client_count; i++)
-        for (int end = 0; end < 2; end++)
-            while (world->clients[i].held[end] != NULL) {
-                struct event *event = world->clients[i].held[end];
+        while (world->clients[i].held != NULL) {
+            struct event *event = world->clients[i].held;
 
-                world->clients[i].held[end] = event->next;
-                free(event);
-            }
+            world->clients[i].held = event->next;
+            free(event);
+        }
     free(world->clients);
 }
 
@@ -246,8 +232,8 @@ void clients_on_event(struct host *host, const struct event *event)
     struct client *client = is_at_test ? find(host->world, event->number)
                                        : find_open(host, event->number);
 
-    if (client == NULL ||
-        (event->kind != EVENT_CLIENT_ROOM && hold(client, is_at_test, event)))
+    if (client == NULL || (!is_at_test && event->kind != EVENT_CLIENT_ROOM &&
+                           hold(client, event)))
         return;
     if (event->kind == EVENT_TEST_BYTES)
         read_answer(client, event);
