@@ -72,14 +72,6 @@ void world_client_send(struct world *world, uint64_t number, const void *data,
         put(client, number, 0, EVENT_CLIENT_BYTES, data, len);
 }
 
-void world_client_half_close(struct world *world, uint64_t number)
-{
-    struct client *client = find(world, number);
-
-    if (client != NULL && !client->is_closed)
-        put(client, number, 0, EVENT_CLIENT_HALF, NULL, 0);
-}
-
 void world_client_close(struct world *world, uint64_t number)
 {
     struct client *client = find(world, number);
@@ -209,9 +201,6 @@ static void reach_node(struct host *host, struct client *client,
     case EVENT_CLIENT_BYTES:
         upcall.kind = UPCALL_CLIENT_BYTES;
         questions_asked(client, event->bytes, event->len);
-        break;
-    case EVENT_CLIENT_HALF:
-        upcall.kind = UPCALL_CLIENT_ENDED;
         break;
     case EVENT_CLIENT_ROOM:
         upcall.kind = UPCALL_CLIENT_WRITABLE;
