@@ -156,10 +156,7 @@ int lin_add(struct lin *lin, const struct lin_call *call)
         lin->added += status == WORDS_NOTHING ? 1 : 0;
         return status == WORDS_NOTHING ? 0 : status;
     }
-    if (lin->op_count == lin->op_room) {
-        lin->op_room = lin->op_room * 2 + 64;
-        lin->ops = alloc_resize(lin->ops, lin->op_room * sizeof(*lin->ops));
-    }
+    ALLOC_GROW(lin->ops, lin->op_count + 1, lin->op_room);
     op.text = tell(call);
     lin->ops[lin->op_count++] = op;
     lin->added++;

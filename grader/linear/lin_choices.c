@@ -83,11 +83,7 @@ void choices_free(struct choices *choices)
 
 static void add(struct choices *choices, uint32_t op)
 {
-    if (choices->count == choices->room) {
-        choices->room *= 2;
-        choices->ops = alloc_resize(choices->ops,
-                                    choices->room * sizeof(*choices->ops));
-    }
+    ALLOC_GROW(choices->ops, choices->count + 1, choices->room);
     choices->ops[choices->count++] = op;
 }
 

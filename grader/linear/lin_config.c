@@ -215,11 +215,7 @@ static void set_state(struct config *config, uint32_t slot,
 static void change_state(struct config *config, uint32_t slot,
                          const struct key_state *state)
 {
-    if (config->undo_count == config->undo_room) {
-        config->undo_room = config->undo_room * 2 + 64;
-        config->undos = alloc_resize(config->undos, config->undo_room *
-                                                        sizeof(*config->undos));
-    }
+    ALLOC_GROW(config->undos, config->undo_count + 1, config->undo_room);
     config->undos[config->undo_count++] = (struct undo){slot,
                                                         config->states[slot]};
     set_state(config, slot, state);

@@ -67,11 +67,7 @@ static struct need *find(const struct needs *needs, uint32_t slot,
 static void add_use(struct needs *needs, uint32_t op, uint32_t need,
                     bool is_maker)
 {
-    if (needs->use_count == needs->use_room) {
-        needs->use_room = needs->use_room * 2 + 64;
-        needs->uses = alloc_resize(needs->uses,
-                                   needs->use_room * sizeof(*needs->uses));
-    }
+    ALLOC_GROW(needs->uses, needs->use_count + 1, needs->use_room);
     needs->uses[needs->use_count++] = (struct use){op, need, is_maker};
 }
 
@@ -82,11 +78,7 @@ static void add_reader(struct needs *needs, uint32_t op, uint32_t slot,
     uint32_t *place = place_of(needs, slot, value);
 
     if (*place == 0) {
-        if (needs->count == needs->room) {
-            needs->room = needs->room * 2 + 64;
-            needs->all = alloc_resize(needs->all,
-                                      needs->room * sizeof(*needs->all));
-        }
+        ALLOC_GROW(needs->all, needs->count + 1, needs->room);
         needs->all[needs->count++] = (struct need){.slot = slot,
                                                    .value = value};
         *place = needs->count;

@@ -76,11 +76,7 @@ static void enter(struct search *search, uint32_t trail, struct last last)
         config_undo(config, trail);
         return;
     }
-    if (search->depth == search->room) {
-        search->room *= 2;
-        search->points = alloc_resize(search->points,
-                                      search->room * sizeof(*search->points));
-    }
+    ALLOC_GROW(search->points, search->depth + 1, search->room);
     search->points[search->depth++] = (struct point){
         .trail = trail,
         .first = search->choices.count,

@@ -96,11 +96,7 @@ static uint32_t add(struct values *values, uint32_t *slot, struct value value)
     uint32_t number = values->count++;
     char digits[INTEGER_MAX];
 
-    if (values->count > values->room) {
-        values->room *= 2;
-        values->all = alloc_resize(values->all,
-                                   values->room * sizeof(*values->all));
-    }
+    ALLOC_GROW(values->all, values->count, values->room);
     values->all[number] = value;
     *slot = number;
     if (value.len_bytes <= INTEGER_MAX) {

@@ -19,6 +19,16 @@ void *alloc_new(size_t size_bytes);
 /* The block at old (or NULL) with a new size; its first bytes are kept. */
 void *alloc_resize(void *old, size_t size_bytes);
 
+/* Makes room for `count` items in an array that has room for `capacity`. The
+ * arguments are evaluated several times. */
+#define ALLOC_GROW(array, count, capacity)                                  \
+    do {                                                                    \
+        if ((count) > (capacity)) {                                         \
+            (capacity) = 2 * (count) + 16;                                  \
+            (array) = alloc_resize((array), (capacity) * sizeof(*(array))); \
+        }                                                                   \
+    } while (0)
+
 /* A stream that, flushed or closed, has what was written to it in *text, with a
  * NUL after it. The text is the caller's. */
 FILE *alloc_text(char **text, size_t *len_bytes);

@@ -64,11 +64,7 @@ struct delivery *queue_put(struct queue *queue, uint64_t at_us,
     delivery->len = len;
     if (len > 0)
         memcpy(delivery->bytes, bytes, len);
-    if (queue->count == queue->capacity) {
-        queue->capacity = queue->capacity == 0 ? 16 : 2 * queue->capacity;
-        queue->heap = alloc_resize(queue->heap,
-                                   queue->capacity * sizeof(*queue->heap));
-    }
+    ALLOC_GROW(queue->heap, queue->count + 1, queue->capacity);
     queue->heap[queue->count++] = delivery;
     queue->size_bytes += footprint(delivery);
     sift_up(queue, queue->count - 1);

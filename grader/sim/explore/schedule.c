@@ -19,12 +19,7 @@ void schedule_add(struct schedule *schedule, uint64_t at_us, const char *format,
 
     if (schedule->count == SCHEDULE_MAX_ACTIONS)
         return;
-    if (schedule->count == schedule->capacity) {
-        schedule->capacity = schedule->capacity == 0 ? 32
-                                                     : 2 * schedule->capacity;
-        schedule->actions = alloc_resize(
-            schedule->actions, schedule->capacity * sizeof(struct action));
-    }
+    ALLOC_GROW(schedule->actions, schedule->count + 1, schedule->capacity);
     schedule->count++;
     for (; at > 0 && schedule->actions[at - 1].at_us > at_us; at--)
         schedule->actions[at] = schedule->actions[at - 1];

@@ -99,12 +99,7 @@ uint64_t witness_command(struct witness *witness, size_t len)
 {
     uint64_t number = ++witness->command_count;
 
-    if (number >= witness->command_room) {
-        witness->command_room = 2 * number + 64;
-        witness->commands = alloc_resize(witness->commands,
-                                         witness->command_room *
-                                             sizeof(*witness->commands));
-    }
+    ALLOC_GROW(witness->commands, number + 1, witness->command_room);
     if (len < COMMAND_MIN_BYTES)
         len = COMMAND_MIN_BYTES;
     if (len > COMMAND_MAX_BYTES)

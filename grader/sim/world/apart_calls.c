@@ -160,10 +160,7 @@ static const char *copy_calls(const struct cell *cell, size_t used)
 
     if (used > CELL_AREA_BYTES)
         return NULL;
-    if (used > capacity) {
-        capacity = used * 2;
-        copy = alloc_resize(copy, capacity);
-    }
+    ALLOC_GROW(copy, used, capacity);
     if (used > 0)
         memcpy(copy, cell->to_world, used);
     return copy;

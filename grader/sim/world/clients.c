@@ -47,13 +47,7 @@ uint64_t world_client(struct world *world, int id, enum client_port port)
     struct host *host = host_of(world, id);
     struct client *client;
 
-    if (world->client_count == world->client_capacity) {
-        world->client_capacity = world->client_capacity == 0
-                                     ? 16
-                                     : 2 * world->client_capacity;
-        world->clients = alloc_resize(
-            world->clients, world->client_capacity * sizeof(*world->clients));
-    }
+    ALLOC_GROW(world->clients, world->client_count + 1, world->client_capacity);
     client = &world->clients[world->client_count++];
     *client = (struct client){.host = host, .port = port, .life = host->life};
     if (host->is_seat || host->state == HOST_DOWN) {

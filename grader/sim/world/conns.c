@@ -33,13 +33,7 @@ uint64_t conn_travel_us(struct link_state *link)
 /* Gives the conn a name at one of its ends. */
 static uint64_t name_conn(struct host *host, struct conn *conn, int end)
 {
-    if (host->conn_count == host->conn_capacity) {
-        host->conn_capacity = host->conn_capacity == 0
-                                  ? 32
-                                  : 2 * host->conn_capacity;
-        host->conns = alloc_resize(host->conns,
-                                   host->conn_capacity * sizeof(*host->conns));
-    }
+    ALLOC_GROW(host->conns, host->conn_count + 1, host->conn_capacity);
     host->conns[host->conn_count++] = conn;
     conn->stream[end] = host->conn_count;
     return conn->stream[end];

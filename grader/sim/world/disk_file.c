@@ -14,10 +14,7 @@
 /* Sets a content's length; what it grows by is zeros. */
 static void content_resize(struct content *content, uint64_t len)
 {
-    if (len > content->capacity) {
-        content->capacity = 2 * (size_t)len;
-        content->bytes = alloc_resize(content->bytes, content->capacity);
-    }
+    ALLOC_GROW(content->bytes, len, content->capacity);
     if (len > content->len)
         memset(content->bytes + content->len, 0, (size_t)len - content->len);
     content->len = (size_t)len;
@@ -158,11 +155,7 @@ static void name_put(struct names *names, const char *text, struct file *file)
     size_t i = 0;
 
     name_remove(names, text);
-    if (names->count == names->capacity) {
-        names->capacity = names->capacity == 0 ? 8 : 2 * names->capacity;
-        names->list = alloc_resize(names->list,
-                                   names->capacity * sizeof(*names->list));
-    }
+    ALLOC_GROW(names->list, names->count + 1, names->capacity);
     while (i < names->count && strcmp(names->list[i].text, text) < 0)
         i++;
     memmove(&names->list[i + 1], &names->list[i],

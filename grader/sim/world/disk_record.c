@@ -70,11 +70,8 @@ static void keep_data(struct disk *disk, const uint8_t *bytes, size_t len)
     size_t start = disk->unreported_len;
 
     disk->unreported_len += sizeof(prefix) + 2 * len;
-    if (disk->unreported_len > disk->unreported_capacity) {
-        disk->unreported_capacity = 2 * disk->unreported_len;
-        disk->unreported = alloc_resize(disk->unreported,
-                                        disk->unreported_capacity);
-    }
+    ALLOC_GROW(disk->unreported, disk->unreported_len,
+               disk->unreported_capacity);
     char *at = strcpy(disk->unreported + start, prefix) + strlen(prefix);
 
     for (size_t i = 0; i < len; i++) {

@@ -32,11 +32,7 @@ void events_put(struct events *events, struct event *event)
 {
     size_t slot = events->count;
 
-    if (events->count == events->capacity) {
-        events->capacity = events->capacity == 0 ? 64 : 2 * events->capacity;
-        events->heap = alloc_resize(events->heap,
-                                    events->capacity * sizeof(*events->heap));
-    }
+    ALLOC_GROW(events->heap, events->count + 1, events->capacity);
     events->count++;
     while (slot > 0 && is_before(event, events->heap[(slot - 1) / 2])) {
         events->heap[slot] = events->heap[(slot - 1) / 2];
