@@ -187,7 +187,7 @@ static void put_waiters(struct node *node, int16_t id)
     }
 }
 
-static void ask_raft(struct host *host, const void *unused)
+static void ask_raft(struct host *host, void *unused)
 {
     void *symbol = image_symbol(host->image, "conclave_raft_state");
     void (*write_state)(char *, size_t);

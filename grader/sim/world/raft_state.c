@@ -22,7 +22,7 @@ static void *question_of(const struct host *host)
     return image_symbol(host->image, "conclave_raft_state");
 }
 
-static void ask(struct host *host, const void *unused)
+static void ask(struct host *host, void *unused)
 {
     void *symbol = question_of(host);
     void (*write_state)(char *, size_t);
