@@ -14,6 +14,7 @@ from ..reports.lanes import Faults
 from .lab import Column
 from .overview import Overview
 from .watch import Health
+from .words import listed
 
 LEAST_WIDTH = 20          # columns of a terminal that a view makes sense in
 _FULL_ROOM = 5            # rows that a full view leaves for what is typed
@@ -83,28 +84,24 @@ def links(faults: Faults, node: int) -> str:
     parts = []
     if both:
         parts.append("cut off" if both == others and len(others) > 1
-                     else "cut from " + _list(both))
+                     else "cut from " + listed(both))
     only = [one for one in away if one not in both]
     if only:
-        parts.append("cannot reach " + _list(only))
+        parts.append("cannot reach " + listed(only))
     only = [one for one in back if one not in both]
     if only:
-        parts.append("unreachable from " + _list(only))
+        parts.append("unreachable from " + listed(only))
     delays: Dict[int, List[int]] = {}
     for (one, other), delay_ms in faults.having("delay_ms").items():
         if one == node:
             delays.setdefault(int(delay_ms), []).append(other)
     for delay_ms, to in sorted(delays.items()):
-        whom = "all" if to == others else _list(to)
+        whom = "all" if to == others else listed(to)
         parts.append(f"{delay_ms} ms to {whom}")
     withheld = {int(method) for (one, _), method
                 in faults.having("withheld").items() if one == node}
     parts += [f"its {method_name(method)} is dropped" for method in withheld]
     return ", ".join(parts) or "fine"
-
-
-def _list(nodes: Sequence[int]) -> str:
-    return " ".join(map(str, nodes))
 
 
 def _cell(scene: Scene, node: int, column: Column) -> str:
