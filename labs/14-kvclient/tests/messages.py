@@ -12,7 +12,7 @@ _RESULTS = {
     0: "OK", 1: "NOT_LEADER", 2: "LOST", 3: "BUSY", 4: "LOST", 5: "TOO_LARGE"}
 
 
-def command_text(command: Command) -> str:
+def _command_text(command: Command) -> str:
     """A command with the fields that matter to a clerk."""
     fields = [
         f"{name} {command.fields[name]}"
@@ -23,22 +23,22 @@ def command_text(command: Command) -> str:
     return f"{command} ({', '.join(fields)})" if fields else str(command)
 
 
-def batch_text(data: bytes) -> str:
+def _batch_text(data: bytes) -> str:
     """A request's commands, without the attempt's random number."""
-    return "; ".join(map(command_text, commands_of(data[8:])[0]))
+    return "; ".join(map(_command_text, commands_of(data[8:])[0]))
 
 
-def result_text(result: int) -> str:
+def _result_text(result: int) -> str:
     return _RESULTS.get(result, f"result {result}")
 
 
 def _reply_text(request: Mapping[str, Any],
                 reply: Mapping[str, Any]) -> Dict[str, str]:
-    return {"result": result_text(reply["result"])}
+    return {"result": _result_text(reply["result"])}
 
 
 CLERK = Message(
     48, "Clerk", request=[("commands", "rest")],
     reply=[("result", "u8"), ("leader", "i32"), ("answers", "rest")],
-    in_words={"commands": batch_text, "answers": answers_text},
+    in_words={"commands": _batch_text, "answers": answers_text},
     reply_text=_reply_text)

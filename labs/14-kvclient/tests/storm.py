@@ -16,7 +16,7 @@ _FAULTS = ("crash", "pause", "partition", "eviction", "slow link", "no leader")
 _TTLS_MS = (150, 300, 600, 1500)
 
 
-class Storm:
+class _Storm:
     """Each node runs one clerk that reads and writes, and one that uses the
     lock."""
 
@@ -96,10 +96,10 @@ class Storm:
         self.is_over = True
 
 
-async def run_storm(c: Cluster) -> str:
+async def _run_storm(c: Cluster) -> str:
     """Returns a summary of the writes' outcomes."""
     async with clerks(c) as app:
-        storm = Storm(app)
+        storm = _Storm(app)
         writers = [app.clerk(node) for node in c.ids]
         holders = [app.clerk(node) for node in c.ids]
         tasks = [
@@ -136,4 +136,4 @@ async def random_faults(c: Cluster) -> str:
     """Six clerks run under crashes, pauses, partitions, evictions, and lost,
     late and duplicated frames. After the faults, each clerk must work
     again."""
-    return await run_storm(c)
+    return await _run_storm(c)

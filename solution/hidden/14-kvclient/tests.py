@@ -4,7 +4,7 @@ seed chooses."""
 from conclave import Cluster, test
 from conclave_lab_14_kvclient._clerks import clerks, options
 from conclave_lab_14_kvclient._history import DONE, FENCED, UNKNOWN
-from conclave_lab_14_kvclient.storm import run_storm
+from conclave_lab_14_kvclient.storm import _run_storm
 
 _IDS = (1, 2, 6, 11, 12)
 
@@ -65,4 +65,4 @@ async def line_of_holders(c: Cluster) -> None:
       **options("B", ids=_IDS, seeds=2, needs="writes"))
 async def ten_clerks(c: Cluster) -> str:
     """The public randomized test, with five nodes and ten clerks."""
-    return await run_storm(c)
+    return await _run_storm(c)
