@@ -120,6 +120,15 @@ class LateTimes(Course):
         self.assertEqual(store.read_json(pathlib.Path(
             "rpc-results/students/alderann-101/grade.json"))["final"], 9)
 
+    def test_a_table_with_the_staffs_headings_gets_no_empty_rows(self):
+        self.code("d/alderann_LATE_101_7001_a.c", 10)
+        self.do("d --lab rpc", 1)
+        for saved, added in (("Name,ID,Submitted\n", "alderann,101,\n"),
+                             ("Student,Time\n", "")):
+            TIMES.write_text(saved)
+            self.do(REPORT, 1)
+            self.assertEqual(TIMES.read_text(), saved + added)
+
     def test_a_missing_year_is_the_nearest_to_the_deadline(self):
         for due, text, wanted in (
                 ("2026-12-31", "Jan 2 at 9:15am", "2027-01-02T09:15"),
@@ -218,7 +227,8 @@ class StaffFiles(Course):
             self.do("d --lab rpc", None)
             ours = [f"rpc-results/{name}" for name in (
                 "answers/1-rpc/ann/remarks.txt", "answers/1-rpc/rubric.md",
-                "answers/1-rpc/bob/remarks.md", "students/cy/remarks.txt")]
+                "answers/1-rpc/bob/remarks.md", "students/cy/remarks.txt",
+                "answers/remarks/ann.md")]
             for name in ours:
                 self.put_file(name, "Good")
             if not has_list:
