@@ -66,6 +66,14 @@ void world_client_send(struct world *world, uint64_t number, const void *data,
         put(client, number, 0, EVENT_CLIENT_BYTES, data, len);
 }
 
+void world_client_half_close(struct world *world, uint64_t number)
+{
+    struct client *client = find(world, number);
+
+    if (client != NULL && !client->is_closed)
+        put(client, number, 0, EVENT_CLIENT_HALF, NULL, 0);
+}
+
 void world_client_close(struct world *world, uint64_t number)
 {
     struct client *client = find(world, number);
@@ -98,13 +106,13 @@ long clients_write(struct host *host, uint64_t number, const void *data,
 
 /* ---- Who does not read, is not given anything --------------------------- */
 
-/* Keeps what arrives at a node that does not read. */
-static bool hold(struct client *client, const struct event *event)
+/* Keeps what arrives at an end that does not read: 0 the node, 1 the test. */
+static bool hold(struct client *client, int end, const struct event *event)
 {
-    struct event **last = &client->held;
+    struct event **last = &client->held[end];
     struct event *copy;
 
-    if (!client->is_shut)
+    if (!client->is_shut[end])
         return false;
     while (*last != NULL)
         last = &(*last)->next;
@@ -117,16 +125,29 @@ static bool hold(struct client *client, const struct event *event)
     return true;
 }
 
+static void set_reading(struct client *client, int end, bool is_wanted)
+{
+    struct event **ignored;
+
+    client->is_shut[end] = !is_wanted;
+    if (is_wanted)
+        world_put_held(client->host, &client->held[end], &ignored);
+}
+
 void clients_read(struct host *host, uint64_t number, bool is_wanted)
 {
     struct client *client = find_open(host, number);
-    struct event **ignored;
 
-    if (client == NULL)
-        return;
-    client->is_shut = !is_wanted;
-    if (is_wanted)
-        world_put_held(host, &client->held, &ignored);
+    if (client != NULL)
+        set_reading(client, 0, is_wanted);
+}
+
+void world_client_read(struct world *world, uint64_t number, bool is_wanted)
+{
+    struct client *client = find(world, number);
+
+    if (client != NULL)
+        set_reading(client, 1, is_wanted);
 }
 
 /* The test reads: the node may learn that there is room. */
@@ -148,12 +169,13 @@ static void read_answer(struct client *client, const struct event *event)
 void clients_free(struct world *world)
 {
     for (uint64_t i = 0; i < world->client_count; i++)
-        while (world->clients[i].held != NULL) {
-            struct event *event = world->clients[i].held;
+        for (int end = 0; end < 2; end++)
+            while (world->clients[i].held[end] != NULL) {
+                struct event *event = world->clients[i].held[end];
 
-            world->clients[i].held = event->next;
-            free(event);
-        }
+                world->clients[i].held[end] = event->next;
+                free(event);
+            }
     free(world->clients);
 }
 
@@ -196,6 +218,9 @@ static void reach_node(struct host *host, struct client *client,
         upcall.kind = UPCALL_CLIENT_BYTES;
         questions_asked(client, event->bytes, event->len);
         break;
+    case EVENT_CLIENT_HALF:
+        upcall.kind = UPCALL_CLIENT_ENDED;
+        break;
     case EVENT_CLIENT_ROOM:
         upcall.kind = UPCALL_CLIENT_WRITABLE;
         break;
@@ -215,8 +240,8 @@ void clients_on_event(struct host *host, const struct event *event)
     struct client *client = is_at_test ? find(host->world, event->number)
                                        : find_open(host, event->number);
 
-    if (client == NULL || (!is_at_test && event->kind != EVENT_CLIENT_ROOM &&
-                           hold(client, event)))
+    if (client == NULL ||
+        (event->kind != EVENT_CLIENT_ROOM && hold(client, is_at_test, event)))
         return;
     if (event->kind == EVENT_TEST_BYTES)
         read_answer(client, event);

@@ -22,6 +22,7 @@ enum event_kind {
     EVENT_RESET,        /* a stream is reset */
     EVENT_DISK,         /* a disk operation ends */
     EVENT_CLIENT_BYTES, /* bytes of a client arrive at the node */
+    EVENT_CLIENT_HALF,  /* a client sends no more; it still reads */
     EVENT_CLIENT_END,   /* a client's end arrives at the node */
     EVENT_CLIENT_ROOM,  /* a client has read all that its node had queued */
     EVENT_TEST_BYTES,   /* bytes of a node arrive at its client */
