@@ -46,6 +46,8 @@ int getaddrinfo(const char *name, const char *port,
     }
     if (name && strcmp(name, "live.test") == 0)
         name = "127.0.0.1";
+    if (name && strcmp(name, "xn--bcher-kva.test") == 0)
+        name = "127.0.0.1";
     static int lookups;
     if (name && strcmp(name, "moving.test") == 0)
         name = lookups++ == 0 ? "127.0.0.1" : "127.0.0.2";
@@ -218,6 +220,9 @@ class Lookups(WithNode):
         self.assertEqual(reply, b"-ERR ")
         used = os.listdir(f"/proc/{self.nodes.processes[1].pid}/fd")
         self.assertGreaterEqual(limit - len(used), 12)
+
+    def test_an_international_name_is_converted(self):
+        self.accept(self.start_with_silent_names("b\u00fccher.test"))
 
     def test_a_numeric_address_waits_for_no_lookup(self):
         self.accept(self.start_with_silent_names("127.0.0.1"))
