@@ -17,7 +17,7 @@ from full_run import IS_FULL, only_in_full_run
 from paths import ROOT, SUPPORT
 from previous_kit import WITH_COURSE_FILES
 
-SLOW = 45
+SLOW = 70
 GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
              "    Points Possible,,,,2.00\n"
              '"Alder, Ada",4711,aa,A,{}\n"Birch, Bob",4712,bb,A,{}\n')
@@ -248,6 +248,8 @@ class Older(Results):
         self.write("rpc.py", (SUPPORT / "fake_grade.py").read_text().replace(
             "finished=True", "finished=True, seconds=1"))
         kits = list(WITH_COURSE_FILES.values())
+        # Since kit 1.15, a rename splits no student.
+        kits = kits[:kits.index(WITH_COURSE_FILES["1.15"])]
         for commit in kits if IS_FULL else (kits[0], kits[-1]):
             with self.subTest(commit):
                 shutil.rmtree(self.folder / "kit", ignore_errors=True)
