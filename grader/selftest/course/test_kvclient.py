@@ -1,5 +1,6 @@
 """Lab 14's oracle on generated histories, and labs that clash with lab 14."""
 
+import asyncio
 import pathlib
 import random
 import sys
@@ -8,11 +9,12 @@ import unittest
 from unittest import mock
 
 from basics import lab_names
-from conclave import Message
+from conclave import Message, sit, test
 from conclave.common.failure import GraderError
 from conclave.course import discover
 from conclave.observed import frames
 from paths import ROOT
+from sim_world import holds
 
 discover.load_all(ROOT / "labs", ["kvclient"])
 rules = sys.modules["conclave_lab_14_kvclient.rules"]
@@ -126,6 +128,27 @@ class Oracle(unittest.TestCase):
 
         self.check(lambda run: take_twice(run, False), "one_holder")
         self.check(lambda run: take_twice(run, True))
+
+
+@test("A truncated reply is a lost attempt", points=1, peers=(2, 3))
+async def truncated_reply(c):
+    two, _ = await sit(c, 2, 3)
+    await two.give(1, 0, 0, [(1, b"")])
+    call = asyncio.ensure_future(
+        c.cmd(1, "CLERK", 0, "GET", "x", timeout_s=20))
+    request = await two.asked(48)
+    before = await c.cmd(1, "ATTEMPTS")
+    await two.asked_on.send("REPLY", 48, request.call_id, bytes(5))
+    await c.sleep(10)
+    after = await c.cmd(1, "ATTEMPTS")
+    c.check(after[1] == before[1] + 1, expected="one more lost attempt",
+            observed=f"{before}, and then {after}")
+    await call
+
+
+class Attempts(unittest.TestCase):
+    def test_a_truncated_reply_counts_as_lost(self):
+        holds(self, "kvclient", truncated_reply, [1])
 
 
 class OwnLabs(unittest.TestCase):
