@@ -13,7 +13,8 @@ import unittest
 from paths import ROOT
 
 SLOW = 15
-WORK = ROOT / (os.environ.get("BUILD") or "build") / "lost-entries"
+# Reports show this path, and some tests look for the word "entry" in them.
+WORK = ROOT / (os.environ.get("BUILD") or "build") / "lost-writes"
 
 # (file, old text, new text)
 FORGETS = ("recover.c", "take_records(number, at, records,",
