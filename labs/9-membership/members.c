@@ -22,7 +22,7 @@ static uint32_t applied;            /* the machine's own state: the voters */
 uint32_t members_voters(void)
 {
     /* Your code here. */
-    return members_first();
+    node_fatal("members_voters is not written yet (membership/1)");
 }
 
 bool members_are_committed(void)
@@ -54,7 +54,9 @@ static void await_apply(uint64_t index, struct bytes command,
 
 static void snapshot(bool is_first, struct buf *piece)
 {
-    /* Your code here: the voters come first. */
+    /* Your code here: the voters come first. Then remove this check. */
+    if (applied != members_first())
+        node_fatal("snapshot does not save voters yet (membership/3)");
     inner->snapshot(is_first, piece);
 }
 

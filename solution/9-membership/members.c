@@ -70,7 +70,7 @@ uint32_t members_voters(void)
 {
     // BEGIN SOLUTION:
     // | /* Your code here. */
-    // | return members_first();
+    // | node_fatal("members_voters is not written yet (membership/1)");
     look();
     return known.voters;
     // END SOLUTION
@@ -124,7 +124,9 @@ static void await_apply(uint64_t index, struct bytes command,
 static void snapshot(bool is_first, struct buf *piece)
 {
     // BEGIN SOLUTION:
-    // | /* Your code here: the voters come first. */
+    // | /* Your code here: the voters come first. Then remove this check. */
+    // | if (applied != members_first())
+    // |     node_fatal("snapshot does not save voters yet (membership/3)");
     // | inner->snapshot(is_first, piece);
     struct buf own = {0};
 
