@@ -151,12 +151,11 @@ async def long_snapshot(c: Cluster) -> None:
 
 
 @_step("3", "A chunk that the inner state machine rejects is not restored",
-       ids=[1, 2, 4], peers=[2], spares=[4])
+       ids=[1, 2], peers=[2], spares=[2])
 async def rejected_chunk(c: Cluster) -> None:
-    """Node 1 becomes the only voter and stores a key. It then receives its own
+    """Node 1 is the only voter, and stores a key. It then receives its own
     state as a later snapshot, with a damaged length before that key."""
     two, = await voters(c, 2)
-    await two.give(TERM, entries=[(TERM, entry(1))], commit=1)
     await c.kv.client([1]).set("damaged", "value")
     state = await c.cmd(1, "MACHINE")
     if not isinstance(state, bytes):
