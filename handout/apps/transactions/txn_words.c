@@ -240,8 +240,9 @@ static void await_probe(int shard, struct buf *out)
     else if (outcome == CANCELLED)
         resp_error(out, "LOST the shard has not answered");
     else if (outcome != OK)
-        resp_error(out, "ERR await_txn_route returned %d, not OK or CANCELLED",
-                   outcome);
+        resp_error(out,
+                   "ERR await_txn_route returned %d (%s), not OK or CANCELLED",
+                   outcome, outcome_name(outcome));
     else if (answer.len != 2 || answer.data[0] != earlier)
         resp_error(out, "ERR await_txn_route returned OK, but has not appended "
                         "exactly one answer to its buffer");
