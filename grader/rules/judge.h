@@ -148,6 +148,9 @@ struct act {
     uint64_t term;         /* its term */
     uint64_t hash; /* of the entry's bytes, or the state's: judge_hash */
     struct state_bytes state; /* of a snapshot */
+    const char *name;         /* of the kind, as in the trace */
+    const void *data;         /* the entry's bytes, or the state's summary */
+    size_t len;               /* of the data */
 };
 
 void judge_act(struct judge *judge, const struct act *act);

@@ -47,13 +47,12 @@ static void on_ended(void *arg, int id, enum world_end end, const char *how)
     printf("node %d ended: %s\n", id, how);
 }
 
-static void on_applied(void *arg, int id, uint64_t index, uint64_t term,
-                       const void *data, size_t len)
+static void on_machine(void *arg, const struct act *act)
 {
     struct bench *bench = arg;
 
     if (bench->witness != NULL)
-        witness_applied(bench->witness, id, index, term, data, len);
+        witness_act(bench->witness, act);
 }
 
 static void on_client(void *arg, uint64_t client, const void *data, size_t len)
@@ -175,7 +174,7 @@ int bench_run(const struct code *code, int nodes, unsigned seconds,
     struct world_watch watch = {.arg = &bench,
                                 .violation = on_violation,
                                 .ended = on_ended,
-                                .applied = on_applied,
+                                .machine = on_machine,
                                 .client = on_client};
     struct world_setup setup = {
         .seed = 1, .config = config, .code = code, .watch = &watch};

@@ -120,26 +120,17 @@ static void on_act(void *arg, int id, const char *what, uint64_t term,
                  (unsigned long long)copy->last_index);
 }
 
-static void on_applied(void *arg, int id, uint64_t index, uint64_t term,
-                       const void *data, size_t len)
+static void on_machine(void *arg, const struct act *act)
 {
     struct copy *copy = arg;
 
-    if (index > copy->last_index)
+    if (act->kind == ACT_APPLY && act->index > copy->last_index)
         return;
-    witness_applied(copy->witness, id, index, term, data, len);
+    witness_act(copy->witness, act);
     if (witness_wrong(copy->witness) != NULL)
         run_fail(copy->run, RULE, copy->victim, EXPECTED,
                  "%s; the node started, and then %s", copy->damage,
                  witness_wrong(copy->witness)->observed);
-}
-
-static void on_restored(void *arg, int id, uint64_t index, uint64_t term,
-                        const void *data, size_t len)
-{
-    struct copy *copy = arg;
-
-    witness_restored(copy->witness, id, index);
 }
 
 static void on_ended(void *arg, int id, enum world_end end, const char *how)
@@ -197,11 +188,8 @@ static void try_flip(struct run *run, int victim, uint64_t last_index,
                         .witness = witness_new(),
                         .victim = victim,
                         .last_index = last_index};
-    struct world_watch watch = {.arg = &copy,
-                                .act = on_act,
-                                .applied = on_applied,
-                                .restored = on_restored,
-                                .ended = on_ended};
+    struct world_watch watch = {
+        .arg = &copy, .act = on_act, .machine = on_machine, .ended = on_ended};
     struct world_setup setup = {
         .seed = run->trial->seed, .config = run->config, .watch = &watch};
     char error[LOADER_MAX_ERROR];

@@ -145,18 +145,6 @@ static void check_applied(struct conversation *c, uint64_t index,
     c->applied = (uint32_t)min_u64(index, log->count);
 }
 
-static void on_applied(void *arg, int id, uint64_t index, uint64_t term,
-                       const void *data, size_t len)
-{
-    struct conversation *c = current;
-
-    if (c->inner.applied != NULL)
-        c->inner.applied(arg, id, index, term, data, len);
-    TELL(c, "node 1 applies entry %llu of term %llu", ULL(index), ULL(term));
-    check_applied(c, index,
-                  entry_decode(term, data, len, SIZE_MAX, c->command_bytes));
-}
-
 /* A snapshot that the node takes or restores holds committed entries only. */
 static void check_snapshot(struct conversation *c, const char *verb,
                            uint64_t index, uint64_t term, const void *summary,
@@ -185,21 +173,23 @@ static void check_snapshot(struct conversation *c, const char *verb,
              ULL(index));
 }
 
-static void on_snapshot(void *arg, int id, uint64_t index, uint64_t term,
-                        const void *data, size_t len)
+static void on_machine(void *arg, const struct act *act)
 {
-    if (current->inner.snapshot != NULL)
-        current->inner.snapshot(arg, id, index, term, data, len);
-    check_snapshot(current, "takes", index, term, data, len);
-}
+    struct conversation *c = current;
 
-static void on_restored(void *arg, int id, uint64_t index, uint64_t term,
-                        const void *data, size_t len)
-{
-    if (current->inner.restored != NULL)
-        current->inner.restored(arg, id, index, term, data, len);
-    check_snapshot(current, "restores", index, term, data, len);
-    current->applied = (uint32_t)min_u64(index, current->committed.count);
+    c->inner.machine(arg, act);
+    if (act->kind == ACT_APPLY) {
+        TELL(c, "node 1 applies entry %llu of term %llu", ULL(act->index),
+             ULL(act->term));
+        check_applied(c, act->index,
+                      entry_decode(act->term, act->data, act->len, SIZE_MAX,
+                                   c->command_bytes));
+        return;
+    }
+    check_snapshot(c, act->kind == ACT_SNAPSHOT ? "takes" : "restores",
+                   act->index, act->term, act->data, act->len);
+    if (act->kind == ACT_RESTORE)
+        c->applied = (uint32_t)min_u64(act->index, c->committed.count);
 }
 
 static void on_act(void *arg, int id, const char *what, uint64_t a, uint64_t b,
@@ -284,9 +274,7 @@ struct conversation *peers_new(struct run *run, struct world_watch *watch)
     c->has_snapshots = kind != TRIAL_FOLLOWER && kind != TRIAL_LEADER;
     c->has_members = kind == TRIAL_FOLLOWER_MEMBERS;
     watch->sent = on_sent;
-    watch->applied = on_applied;
-    watch->snapshot = on_snapshot;
-    watch->restored = on_restored;
+    watch->machine = on_machine;
     watch->act = on_act;
     watch->ended = on_ended;
     watch->client = on_client;

@@ -211,10 +211,10 @@ static void on_act(void *arg, int id, const char *what, uint64_t a, uint64_t b,
     }
 }
 
-static void on_applied(void *arg, int id, uint64_t index, uint64_t term,
-                       const void *data, size_t len)
+static void on_machine(void *arg, const struct act *act)
 {
-    ((struct copy *)arg)->applied = index;
+    if (act->kind == ACT_APPLY)
+        ((struct copy *)arg)->applied = act->index;
 }
 
 static void on_seat_up(void *arg, int seat, uint64_t stream, int peer,
@@ -240,7 +240,7 @@ static void copy_new(struct copy *copy, struct conversation *c,
                                        .violation = on_violation,
                                        .ended = on_ended,
                                        .act = on_act,
-                                       .applied = on_applied,
+                                       .machine = on_machine,
                                        .seat_up = on_seat_up,
                                        .client = on_client};
     copy->before_upcall = before_upcall;

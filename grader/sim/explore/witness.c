@@ -171,11 +171,6 @@ void witness_started(struct witness *witness, int node)
     *at_of(witness, node) = 0;
 }
 
-void witness_restored(struct witness *witness, int node, uint64_t index)
-{
-    *at_of(witness, node) = index;
-}
-
 uint64_t witness_at(const struct witness *witness, int node)
 {
     for (int i = 0; i < witness->count; i++)
@@ -229,8 +224,8 @@ static void fix(struct witness *witness, int node, uint64_t index,
     command->index = index;
 }
 
-void witness_applied(struct witness *witness, int node, uint64_t index,
-                     uint64_t term, const void *data, size_t len)
+static void check_applied(struct witness *witness, int node, uint64_t index,
+                          uint64_t term, const void *data, size_t len)
 {
     struct fixed *fixed;
     uint64_t number;
@@ -248,6 +243,15 @@ void witness_applied(struct witness *witness, int node, uint64_t index,
     fixed = fixed_at(witness, index);
     if (fixed->term == 0)
         fix(witness, node, index, fixed, term, number);
+}
+
+void witness_act(struct witness *witness, const struct act *act)
+{
+    if (act->kind == ACT_APPLY)
+        check_applied(witness, act->node, act->index, act->term, act->data,
+                      act->len);
+    else if (act->kind == ACT_RESTORE)
+        *at_of(witness, act->node) = act->index;
 }
 
 void witness_answered(struct witness *witness, int node, uint64_t number,

@@ -13,7 +13,7 @@
  *                     does not have, or of one that is not applied yet
  *
  *     number = witness_command(witness, 40);    // a client is about to say it
- *     witness_applied(witness, 1, 7, 2, data, len);
+ *     witness_act(witness, &act);               // node 1 applies it at index 7
  *     witness_answered(witness, 1, number, 7, 2);
  *     if (witness_wrong(witness) != NULL) ...
  */
@@ -25,6 +25,7 @@
 #include <stdint.h>
 
 #include "../../../handout/runtime/host.h"
+#include "../../rules/judge.h"
 
 #define WITNESS_MAX_TEXT    256       /* a sentence, with its NUL */
 #define COMMAND_MIN_BYTES   24        /* room for its number */
@@ -55,9 +56,7 @@ size_t witness_len(const struct witness *witness, uint64_t number);
 void witness_started(struct witness *witness, int node);
 
 /* An entry takes effect; the state is replaced by that after an entry. */
-void witness_applied(struct witness *witness, int node, uint64_t index,
-                     uint64_t term, const void *data, size_t len);
-void witness_restored(struct witness *witness, int node, uint64_t index);
+void witness_act(struct witness *witness, const struct act *act);
 
 /* A client of a node heard that its command stands there. */
 void witness_answered(struct witness *witness, int node, uint64_t number,

@@ -277,35 +277,17 @@ static uint64_t hash_of(const uint8_t *bytes, size_t len)
     return hash;
 }
 
-static void tell_machine(struct lines *lines, int id, const char *what,
-                         uint64_t index, uint64_t term, const void *data,
-                         size_t len)
+static void on_machine(void *arg, const struct act *act)
 {
+    struct lines *lines = arg;
+
     begin(lines, 'P');
-    fprintf(lines->out, "%d %s %llu %llu %zu %016llx ", id, what,
-            (unsigned long long)index, (unsigned long long)term, len,
-            (unsigned long long)hash_of(data, len));
-    frame_print_bytes(lines->out, data,
-                      len < LINES_ACT_BYTES ? len : LINES_ACT_BYTES);
+    fprintf(lines->out, "%d %s %llu %llu %zu %016llx ", act->node, act->name,
+            (unsigned long long)act->index, (unsigned long long)act->term,
+            act->len, (unsigned long long)hash_of(act->data, act->len));
+    frame_print_bytes(lines->out, act->data,
+                      act->len < LINES_ACT_BYTES ? act->len : LINES_ACT_BYTES);
     fputc('\n', lines->out);
-}
-
-static void on_applied(void *arg, int id, uint64_t index, uint64_t term,
-                       const void *data, size_t len)
-{
-    tell_machine(arg, id, "apply", index, term, data, len);
-}
-
-static void on_snapshot(void *arg, int id, uint64_t index, uint64_t term,
-                        const void *data, size_t len)
-{
-    tell_machine(arg, id, "snapshot", index, term, data, len);
-}
-
-static void on_restored(void *arg, int id, uint64_t index, uint64_t term,
-                        const void *data, size_t len)
-{
-    tell_machine(arg, id, "restore", index, term, data, len);
 }
 
 static void on_log(void *arg, int id, const char *topic, uint64_t term,
@@ -361,9 +343,7 @@ struct world_watch lines_watch(struct lines *lines)
         .seat_up = on_seat_up,
         .seat_bytes = on_seat_bytes,
         .seat_down = on_seat_down,
-        .applied = on_applied,
-        .snapshot = on_snapshot,
-        .restored = on_restored,
+        .machine = on_machine,
         .log = on_log,
         .act = on_act,
         .disk = on_disk,
