@@ -158,7 +158,6 @@ static void start_node(struct copy *copy, int id, const struct flip *flip)
     struct world_start start = {
         .incarnation = host_of(original, id)->incarnation + 1};
 
-    world_set_code(copy->world, id, world_code(original, id));
     powercut_copy_disk(disk, world_disk(original, id));
     if (flip != NULL)
         disk_flip(disk, flip->file, flip->offset, flip->bit);
@@ -183,29 +182,23 @@ static void run_copy(struct copy *copy, const struct flip *flip)
 static void try_flip(struct run *run, int victim, uint64_t last_index,
                      const struct flip *flip)
 {
-    void (*before)(struct host *, const struct upcall *) = before_upcall;
     struct copy copy = {.run = run,
                         .witness = witness_new(),
                         .victim = victim,
                         .last_index = last_index};
     struct world_watch watch = {
         .arg = &copy, .act = on_act, .machine = on_machine, .ended = on_ended};
-    struct world_setup setup = {
-        .seed = run->trial->seed, .config = run->config, .watch = &watch};
-    char error[LOADER_MAX_ERROR];
 
     snprintf(copy.damage, sizeof(copy.damage),
              "the test flipped bit %u of byte %zu in a copy of node %d's file "
              "%.40s",
              flip->bit, flip->offset, victim, flip->file);
     witness_copy(copy.witness, run->witness);
-    before_upcall = NULL; /* A debugger follows only the first world. */
-    copy.world = world_new(&setup, error);
+    copy.world = powercut_world(run, run->trial->seed, &watch);
     run_copy(&copy, flip);
     run->copy_upcalls += world_counts(copy.world).upcalls;
     world_free(copy.world);
     witness_free(copy.witness);
-    before_upcall = before;
 }
 
 /* Returns whether one more entry has followed the victim's log, and nothing else

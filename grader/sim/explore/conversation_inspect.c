@@ -173,8 +173,6 @@ struct copy {
     struct conversation *c;
     const char *when; /* begins the description of a failure */
     struct world *world;
-    struct world_watch watch;
-    void (*before_upcall)(struct host *, const struct upcall *);
     bool is_opened;
     bool is_connected;
     uint64_t term; /* that it recovered */
@@ -231,26 +229,18 @@ static void on_client(void *arg, uint64_t client, const void *data, size_t len)
 static void copy_new(struct copy *copy, struct conversation *c,
                      const char *when)
 {
-    char error[LOADER_MAX_ERROR];
+    struct world_watch watch = {.arg = copy,
+                                .violation = on_violation,
+                                .ended = on_ended,
+                                .act = on_act,
+                                .machine = on_machine,
+                                .seat_up = on_seat_up,
+                                .client = on_client};
 
     memset(copy, 0, offsetof(struct copy, probe.reply.data));
     copy->c = c;
     copy->when = when;
-    copy->watch = (struct world_watch){.arg = copy,
-                                       .violation = on_violation,
-                                       .ended = on_ended,
-                                       .act = on_act,
-                                       .machine = on_machine,
-                                       .seat_up = on_seat_up,
-                                       .client = on_client};
-    copy->before_upcall = before_upcall;
-    before_upcall = NULL; /* a debugger follows only the first world */
-    copy->world = world_new(
-        &(struct world_setup){.seed = c->run->trial->seed,
-                              .config = c->run->config,
-                              .code = world_code(c->world, NODE),
-                              .watch = &copy->watch},
-        error);
+    copy->world = powercut_world(c->run, c->run->trial->seed, &watch);
     world_set_slack(copy->world, world_slack_us(c->world));
 }
 
@@ -281,7 +271,6 @@ static bool copy_free(struct copy *copy, bool has_replied)
              "%s, it did not reply within 20 s", copy->when);
     copy->c->run->copy_upcalls += world_counts(copy->world).upcalls;
     world_free(copy->world);
-    before_upcall = copy->before_upcall;
     return !conversation_is_over(copy->c);
 }
 

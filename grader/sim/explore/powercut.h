@@ -5,15 +5,11 @@
  * in a second world, whose network is perfect. There all that was ever seen
  * committed in the first must come back: applied at its index, with its term.
  * The first world does not notice.
- *
- *     if (!powercut(&(struct powercut){.world = world, ...}, &wrong))
- *         ... wrong.observed
  */
 #ifndef CONCLAVE_SIM_POWERCUT_H
 #define CONCLAVE_SIM_POWERCUT_H
 
-#include "../world/world.h"
-#include "witness.h"
+#include "trial_run.h"
 
 #define POWERCUT_LIMIT_US 20000000 /* for everything to come back */
 
@@ -21,17 +17,14 @@
     "a node can restart from the data that it had synced before a power " \
     "failure"
 
-/* Where the power is cut. */
-struct powercut {
-    struct world *world;           /* whose disks are taken */
-    const char *config;            /* that they were given */
-    const struct witness *witness; /* of what was committed */
-    uint64_t seed;                 /* of the second world */
-    bool checks_restarts;          /* see explore.h */
-};
+/* Cuts the power in a copy of the trial's world, and fails the trial unless all
+ * entries come back. */
+void powercut(struct run *run);
 
-/* True: all came back. Else what did not. */
-bool powercut(const struct powercut *cut, struct wrong *wrong);
+/* A world with the trial's configuration and code, whose nodes are down and have
+ * empty disks. */
+struct world *powercut_world(const struct run *run, uint64_t seed,
+                             const struct world_watch *watch);
 
 /* Puts the synced data of one disk on another, whose node is down. */
 void powercut_copy_disk(struct disk *to, const struct disk *from);

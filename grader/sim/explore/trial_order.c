@@ -80,31 +80,11 @@ static bool order_again(struct run *run, const char *line, char *error)
     return true;
 }
 
-void trial_cut_power(struct run *run)
-{
-    struct wrong wrong;
-
-    run->is_power_due = false;
-    run->result->cuts++;
-    if (powercut(
-            &(struct powercut){.world = run->world,
-                               .config = run->config,
-                               .witness = run->witness,
-                               .checks_restarts = run->trial->checks_restarts,
-                               .seed = run->trial->seed + run->result->cuts},
-            &wrong))
-        return;
-    if (!run->result->has_failed && wrong.symptom != NULL)
-        snprintf(run->result->symptom, sizeof(run->result->symptom), "%s",
-                 wrong.symptom);
-    run_fail(run, wrong.rule, wrong.node, wrong.expected, "%s", wrong.observed);
-}
-
 /* The worst moment is when a client has just been answered. */
 static void wait_to_cut_power(struct run *run)
 {
     if (run->is_power_due)
-        trial_cut_power(run);
+        powercut(run);
     run->is_power_due = true;
     run->answers = witness_answers(run->witness);
 }
