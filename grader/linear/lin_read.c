@@ -1,6 +1,8 @@
 /*
  * lin_read.c - histories from text. See lin_read.h.
  */
+#define _GNU_SOURCE
+
 #include "lin_read.h"
 
 #include <ctype.h>
@@ -22,14 +24,6 @@ struct cutter {
     char *bytes;     /* room for unescaped bytes: as many as the line's */
 };
 
-static int hex_digit(char c)
-{
-    const char *digits = "0123456789abcdef";
-    const char *found = c == '\0' ? NULL : strchr(digits, tolower(c));
-
-    return found == NULL ? -1 : (int)(found - digits);
-}
-
 /* One byte of a quoted word; false if the line ends or the escape is bad. */
 static bool unescape(struct cutter *cutter, char *byte)
 {
@@ -44,9 +38,10 @@ static bool unescape(struct cutter *cutter, char *byte)
     *byte = at[1] == 'n' ? '\n' : at[1] == 'r' ? '\r' : at[1];
     if (at[1] != 'x')
         return true;
-    if (cutter->end - at < 4 || hex_digit(at[2]) < 0 || hex_digit(at[3]) < 0)
+    if (cutter->end - at < 4 || !isxdigit((unsigned char)at[2]) ||
+        !isxdigit((unsigned char)at[3]))
         return false;
-    *byte = (char)(hex_digit(at[2]) * 16 + hex_digit(at[3]));
+    *byte = (char)strtol((char[]){at[2], at[3], '\0'}, NULL, 16);
     cutter->at = at + 4;
     return true;
 }
@@ -247,12 +242,9 @@ static int called(struct reader *reader, long number,
 static const char *field(const char *line, const char *end, const char *name)
 {
     size_t len = strlen(name);
+    const char *at = memmem(line, (size_t)(end - line), name, len);
 
-    for (; line + len < end; line++) {
-        if (memcmp(line, name, len) == 0)
-            return line + len;
-    }
-    return NULL;
+    return at != NULL && at + len < end ? at + len : NULL;
 }
 
 /* A string in quotes, or nil. */

@@ -3,6 +3,8 @@
  */
 #include "link.h"
 
+#include <sys/param.h>
+
 void link_init(struct link *link, uint64_t seed, int from, int to)
 {
     *link = (struct link){0};
@@ -24,16 +26,6 @@ static uint64_t up_to_us(struct link *link, enum link_use use,
     return rng_below(&link->chance[use], range_ms * 1000 + 1);
 }
 
-static uint32_t max_u32(uint32_t a, uint32_t b)
-{
-    return a > b ? a : b;
-}
-
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* Every draw that a frame makes, made for every frame. */
 struct draws {
     bool is_lost;        /* by loss */
@@ -49,8 +41,8 @@ struct draws {
 static struct draws draw(struct link *link)
 {
     const struct link_faults *faults = &link->faults;
-    uint32_t copy_ms = max_u32(max_u32(faults->jitter_ms, faults->reorder_ms),
-                               LINK_COPY_SPREAD_MS);
+    uint32_t copy_ms = MAX(MAX(faults->jitter_ms, faults->reorder_ms),
+                           LINK_COPY_SPREAD_MS);
     struct draws d;
 
     d.is_lost = happens(link, LINK_LOSS, faults->loss);
@@ -87,13 +79,13 @@ struct link_fate link_fate(struct link *link, struct link_order *order,
     if (d.is_held_back)
         fate.at_us += d.reorder_us;
     if (!may_be_overtaken) {
-        fate.at_us = max_u64(fate.at_us, order->floor_us);
+        fate.at_us = MAX(fate.at_us, order->floor_us);
         order->floor_us = fate.at_us;
     }
     fate.has_copy = d.has_copy;
     fate.copy_at_us = fate.at_us + d.copy_us;
-    order->latest_us = max_u64(order->latest_us,
-                               d.has_copy ? fate.copy_at_us : fate.at_us);
+    order->latest_us = MAX(order->latest_us,
+                           d.has_copy ? fate.copy_at_us : fate.at_us);
     return fate;
 }
 
@@ -103,7 +95,7 @@ uint64_t link_raw_at(struct link *link, struct link_order *order,
     uint64_t at_us = now_us + link->faults.delay_ms * UINT64_C(1000) +
                      up_to_us(link, LINK_RAW, link->faults.jitter_ms);
 
-    at_us = max_u64(at_us, order->latest_us);
+    at_us = MAX(at_us, order->latest_us);
     order->latest_us = order->floor_us = at_us;
     return at_us;
 }

@@ -94,16 +94,6 @@ static bool is_known(const struct judge *judge, int id, const char *rule,
     return judge->reported_count == REPORTED_MAX;
 }
 
-static void copy_text(char to[VIOLATION_MAX_TEXT], const char *from)
-{
-    size_t len = strlen(from);
-
-    if (len >= VIOLATION_MAX_TEXT)
-        len = VIOLATION_MAX_TEXT - 1;
-    memcpy(to, from, len);
-    to[len] = '\0';
-}
-
 __attribute__((format(printf, 6, 0))) static void report(
     struct judge *judge, const struct node *node, const char *rule,
     uint64_t about, uint64_t entry, const char *text, va_list args)
@@ -126,8 +116,9 @@ __attribute__((format(printf, 6, 0))) static void report(
     violation->node = node->id;
     violation->rule = rule;
     violation->entry = entry;
-    copy_text(violation->expected, both);
-    copy_text(violation->observed, bar + 3);
+    snprintf(violation->expected, VIOLATION_MAX_TEXT, "%.*s",
+             VIOLATION_MAX_TEXT - 1, both);
+    snprintf(violation->observed, VIOLATION_MAX_TEXT, "%s", bar + 3);
 }
 
 void broken(struct judge *judge, const struct node *node, const char *rule,

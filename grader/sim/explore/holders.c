@@ -8,8 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "../../net/alloc.h"
+#include "../../net/le.h"
 #include "../../net/message.h"
 
 #define HEARTBEAT    80
@@ -102,57 +104,39 @@ void holders_free(struct holders *holders)
     free(holders);
 }
 
-/* Takes a number off the front of some bytes; 0 when they have ended. */
-static uint64_t take(const uint8_t **at, size_t *left, size_t bytes)
-{
-    uint64_t number = 0;
-
-    if (*left < bytes) {
-        *left = 0;
-        return 0;
-    }
-    for (size_t i = bytes; i-- > 0;)
-        number = number << 8 | (*at)[i];
-    *at += bytes;
-    *left -= bytes;
-    return number;
-}
-
 /* Whether these bytes are the members of a view that was told. */
-static bool are_members(const struct told *told, const uint8_t *at, size_t left)
+static bool are_members(const struct told *told, struct le_in in)
 {
     for (uint32_t i = 0; i < told->count; i++)
-        if (take(&at, &left, 4) != told->members[i].id ||
-            take(&at, &left, 8) != told->members[i].life)
+        if (le_u32(&in) != told->members[i].id ||
+            le_u64(&in) != told->members[i].life)
             return false;
-    return left < MEMBER_BYTES;
+    return in.left < MEMBER_BYTES;
 }
 
 /* Takes a view, and notes it if it is news: its number, 0: none. */
-static uint64_t take_view(struct holders *holders, const uint8_t **at,
-                          size_t *left, uint64_t now)
+static uint64_t take_view(struct holders *holders, struct le_in *in,
+                          uint64_t now)
 {
-    size_t len = take(at, left, 4);
-    size_t rest = len < *left ? len : *left;
-    const uint8_t *member = *at;
-    uint64_t number = take(&member, &rest, 8);
+    size_t len = le_u32(in);
+    struct le_in view = le_in(in->at, MIN(len, in->left));
+    uint64_t number = le_u64(&view);
     struct told *told = &holders->views[number % MOST_VIEWS];
 
-    *at += len < *left ? len : *left;
-    *left -= len < *left ? len : *left;
+    le_skip(in, len);
     if (number == 0 || number >= MOST_VIEWS)
         return 0;
     if (told->first != 0) {
-        if (!are_members(told, member, rest))
+        if (!are_members(told, view))
             holders->twice = number;
         return number;
     }
     told->first = now;
-    while (rest >= MEMBER_BYTES && told->count < MAX_NODES) {
+    while (view.left >= MEMBER_BYTES && told->count < MAX_NODES) {
         struct holder *one = &told->members[told->count++];
 
-        one->id = (uint32_t)take(&member, &rest, 4);
-        one->life = take(&member, &rest, 8);
+        one->id = le_u32(&view);
+        one->life = le_u64(&view);
     }
     if (told->count > 0 && told->members[0].id < MAX_NODES)
         holders->has_led[told->members[0].id] = true;
@@ -228,25 +212,24 @@ static void hear_request(struct holders *holders, const struct seen_frame *seen)
     if (!message_request(seen->frame->payload, seen->frame->payload_len,
                          &request))
         return;
-    const uint8_t *at = request.body;
-    size_t left = request.body_len;
+    struct le_in in = le_in(request.body, request.body_len);
     if (method == HEARTBEAT) {
-        holders->lives[seen->from] = take(&at, &left, 8);
-        take_view(holders, &at, &left, seen->number);
+        holders->lives[seen->from] = le_u64(&in);
+        take_view(holders, &in, seen->number);
     } else if (method == EXECUTE) {
         call.client = request.client;
         call.sequence = request.sequence;
-        call.is_read = left >= GET_BYTES &&
-                       memcmp(at, "\3\0\0\0GET", GET_BYTES) == 0;
+        call.is_read = in.left >= GET_BYTES &&
+                       memcmp(in.at, "\3\0\0\0GET", GET_BYTES) == 0;
         find_asked(holders, &call, seen->number);
         *GROW(holders->calls) = call;
     } else if (method == UPDATE) {
-        uint64_t view = take_view(holders, &at, &left, seen->number);
-        uint64_t number = take(&at, &left, 8);
+        uint64_t view = take_view(holders, &in, seen->number);
+        uint64_t number = le_u64(&in);
 
-        take(&at, &left, 8); /* held */
+        le_u64(&in); /* held */
         call.to.id = (uint32_t)seen->to;
-        call.to.life = take(&at, &left, 8);
+        call.to.life = le_u64(&in);
         call.made = first_sent(holders, view, number, seen->number);
         note_holder(holders, holders->views[view].members[0], call.made,
                     seen->number);
@@ -332,20 +315,20 @@ static bool hear_reply(struct holders *holders, const struct seen_frame *seen,
 
     if (!message_reply(seen->frame->payload, seen->frame->payload_len, &reply))
         return false;
-    const uint8_t *at = reply.body;
-    size_t left = reply.outcome == 0 ? reply.body_len : 0;
+    struct le_in in = le_in(reply.body,
+                            reply.outcome == 0 ? reply.body_len : 0);
     if (method == HEARTBEAT)
-        take(&at, &left, 8);
+        le_u64(&in);
     if (method == HEARTBEAT || method == VIEW || method == CHANGE)
-        take_view(holders, &at, &left, seen->number);
+        take_view(holders, &in, seen->number);
     if ((method != EXECUTE && method != UPDATE) ||
         !end_call(holders, seen, &call) || reply.outcome != 0)
         return false;
     if (method == EXECUTE)
         return is_early(holders, seen, &call, wrong);
-    if (take(&at, &left, 1) == 1)
+    if (le_u8(&in) == 1)
         note_holder(holders, call.to, call.made, seen->number);
-    take_view(holders, &at, &left, seen->number);
+    take_view(holders, &in, seen->number);
     return false;
 }
 

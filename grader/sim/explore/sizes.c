@@ -4,6 +4,7 @@
 #include "sizes.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "chapter.h"
 
@@ -23,16 +24,6 @@ static const uint8_t powers[] = {6,  13, 17, 9,  14, 11, 8,  15, 12, 13, 7,  18,
                                  13, 15, 6,  17, 11, 14, 12, 7,  13, 10, 19, 9,
                                  14, 11, 13, 16, 12, 8,  15, 10, 13, 17, 12};
 
-static uint32_t smaller(uint32_t a, uint32_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint32_t larger(uint32_t a, uint32_t b)
-{
-    return a > b ? a : b;
-}
-
 uint64_t sizes_any_magnitude(struct rng *chance, uint64_t low,
                              uint32_t doublings)
 {
@@ -49,9 +40,9 @@ uint32_t sizes_largest_bytes(enum trial_kind kind, uint64_t seed)
     struct rng chance;
 
     rng_init(&chance, seed, SIZES_CHANCE, STREAM_LARGEST, 0);
-    if (rng_chance(&chance, 0.3))
-        return smaller(bound, limit);
-    return smaller(bound - rng_below(&chance, bound / 2), limit);
+    if (!rng_chance(&chance, 0.3))
+        bound -= rng_below(&chance, bound / 2);
+    return MIN(bound, limit);
 }
 
 /* A lone node tests its disk as well as a cluster does, but not lab 3. */
@@ -73,7 +64,7 @@ static uint32_t segment_bytes(const struct trial *trial, uint32_t largest)
     if (rng_chance(&chance, 0.5))
         return (uint32_t)sizes_any_magnitude(&chance, 4 * KIB, 1);
     return (uint32_t)sizes_any_magnitude(
-        &chance, larger(4 * KIB, smaller(largest, 256 * KIB)), 2);
+        &chance, MAX(4 * KIB, MIN(largest, 256 * KIB)), 2);
 }
 
 unsigned sizes_config(const struct trial *trial, const char *key,
@@ -84,11 +75,10 @@ unsigned sizes_config(const struct trial *trial, const char *key,
     if (strcmp(key, "segment_bytes") == 0)
         return segment_bytes(trial, largest);
     if (strcmp(key, "snapshot_chunk_bytes") == 0)
-        return larger(usual, largest / 2);
+        return MAX(usual, largest / 2);
     if (strcmp(key, "snapshot_log_bytes") != 0)
         return usual;
-    return trial->chapter->has_snapshots && usual > 0 ? larger(usual, largest)
-                                                      : 0;
+    return trial->chapter->has_snapshots && usual > 0 ? MAX(usual, largest) : 0;
 }
 
 static bool is_proposal(const struct action *action)
@@ -100,9 +90,9 @@ void sizes_apply(struct schedule *schedule, const struct trial *trial)
 {
     static const char *const chopped_links[] = {"chunk=", NULL};
     uint32_t largest = sizes_largest_bytes(trial->kind, trial->seed);
-    uint32_t burst_bytes = larger(largest, BURST_BYTES);
+    uint32_t burst_bytes = MAX(largest, BURST_BYTES);
     /* A lone node affords more, because it has no peers to send them to. */
-    uint32_t left_bytes = larger(SEED_BYTES, largest) *
+    uint32_t left_bytes = MAX(SEED_BYTES, largest) *
                           (trial->nodes == 1 ? 3 : 2);
     uint32_t proposals = 0;
     struct rng chance;
@@ -121,7 +111,7 @@ void sizes_apply(struct schedule *schedule, const struct trial *trial)
                            ? largest
                            : largest - rng_below(&chance, largest / 2);
 
-        count = smaller(count, burst_bytes / len);
+        count = MIN(count, burst_bytes / len);
         /* This spreads what is left evenly over the remaining proposals. */
         if (rng_below(&chance, proposals--) >= left_bytes / (count * len))
             continue;
