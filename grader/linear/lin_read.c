@@ -184,15 +184,7 @@ static struct pending *process(struct reader *reader, long number)
 {
     if (number < 0 || number >= PROCESSES_MAX)
         return NULL;
-    if (number >= reader->count) {
-        long count = number * 2 + 16;
-
-        reader->pending = alloc_resize(
-            reader->pending, (size_t)count * sizeof(*reader->pending));
-        memset(reader->pending + reader->count, 0,
-               (size_t)(count - reader->count) * sizeof(*reader->pending));
-        reader->count = count;
-    }
+    ALLOC_GROW_ZEROED(reader->pending, number + 1, reader->count);
     return &reader->pending[number];
 }
 

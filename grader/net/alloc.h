@@ -6,6 +6,7 @@
 
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 
 #define REFUSED_STATUS 80 /* and errno: the exit status of alloc_refused() */
 
@@ -28,6 +29,20 @@ void *alloc_resize(void *old, size_t size_bytes);
             (array) = alloc_resize((array), (capacity) * sizeof(*(array))); \
         }                                                                   \
     } while (0)
+
+/* Like ALLOC_GROW, but the new room is filled with zeros. */
+#define ALLOC_GROW_ZEROED(array, count, capacity)             \
+    do {                                                      \
+        size_t old_capacity = (capacity);                     \
+        ALLOC_GROW(array, count, capacity);                   \
+        memset((array) + old_capacity, 0,                     \
+               ((capacity)-old_capacity) * sizeof(*(array))); \
+    } while (0)
+
+/* Adds one item of zeros to an array without spare room, and points to it. */
+#define ALLOC_APPEND(array, count)                                      \
+    ((array) = alloc_resize((array), ((count) + 1) * sizeof(*(array))), \
+     memset(&(array)[count], 0, sizeof(*(array))), &(array)[(count)++])
 
 /* A stream that, flushed or closed, has what was written to it in *text, with a
  * NUL after it. The text is the caller's. */

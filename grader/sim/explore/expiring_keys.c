@@ -126,10 +126,8 @@ static uint64_t invent(void *arg, int client, size_t len)
             command.key = draw_key(keys, command.verb);
         command.ttl_ms = draw_ttl_ms(keys, command.verb);
     }
-    keys->commands = alloc_resize(keys->commands,
-                                  (keys->count + 1) * sizeof(command));
-    keys->commands[keys->count] = command;
-    return ++keys->count;
+    *ALLOC_APPEND(keys->commands, keys->count) = command;
+    return keys->count;
 }
 
 static void print(const void *arg, uint64_t number, char text[TALK_MAX_TEXT])

@@ -151,13 +151,9 @@ static void follow_write(struct history *history, struct said *said)
 static uint64_t invent(void *arg, int client, size_t len)
 {
     struct history *history = arg;
-    struct said *said;
+    struct said *said = ALLOC_APPEND(history->said, history->count);
 
-    history->said = alloc_resize(history->said,
-                                 (history->count + 1) * sizeof(*history->said));
-    said = &history->said[history->count++];
-    *said = (struct said){
-        .word = draw_word(history, client % 2 == 1 || client == TALK_READER)};
+    said->word = draw_word(history, client % 2 == 1 || client == TALK_READER);
     draw_key(history, said);
     if (client == TALK_READER)
         follow_write(history, said);

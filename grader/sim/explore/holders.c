@@ -81,12 +81,7 @@ struct holders {
     LIST(struct made) updates;
 };
 
-/* One more item, of zeros. */
-#define GROW(list)                                                            \
-    ((list).items = alloc_resize((list).items,                                \
-                                 ((list).count + 1) * sizeof(*(list).items)), \
-     memset(&(list).items[(list).count], 0, sizeof(*(list).items)),           \
-     &(list).items[(list).count++])
+#define GROW(list) ALLOC_APPEND((list).items, (list).count)
 
 struct holders *holders_new(void)
 {

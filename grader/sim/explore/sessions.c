@@ -84,10 +84,8 @@ static struct command *command_of(const struct sessions *sessions,
 
 static uint64_t add(struct sessions *sessions, struct command command)
 {
-    sessions->commands = alloc_resize(sessions->commands,
-                                      (sessions->count + 1) * sizeof(command));
-    sessions->commands[sessions->count] = command;
-    return ++sessions->count;
+    *ALLOC_APPEND(sessions->commands, sessions->count) = command;
+    return sessions->count;
 }
 
 static bool is_single_write(const struct talk *inner, uint64_t number)

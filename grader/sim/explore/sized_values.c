@@ -156,10 +156,8 @@ static uint64_t invent(void *arg, int client, size_t len)
         fill(command.value, len, &values->chance);
         command.value[len] = '\0';
     }
-    values->commands = alloc_resize(values->commands,
-                                    (values->count + 1) * sizeof(command));
-    values->commands[values->count] = command;
-    return ++values->count;
+    *ALLOC_APPEND(values->commands, values->count) = command;
+    return values->count;
 }
 
 static size_t words_of(const struct command *command,

@@ -189,20 +189,6 @@ uint64_t witness_highest_answered(const struct witness *witness)
     return witness->highest_answered;
 }
 
-static struct fixed *fixed_at(struct witness *witness, uint64_t index)
-{
-    if (index >= witness->room) {
-        size_t room = 2 * index + 64;
-
-        witness->fixed = alloc_resize(witness->fixed,
-                                      room * sizeof(*witness->fixed));
-        memset(witness->fixed + witness->room, 0,
-               (room - witness->room) * sizeof(*witness->fixed));
-        witness->room = room;
-    }
-    return &witness->fixed[index];
-}
-
 /* Nothing stood there, so far. */
 static void fix(struct witness *witness, int node, uint64_t index,
                 struct fixed *fixed, uint64_t term, uint64_t number)
@@ -240,7 +226,8 @@ static void check_applied(struct witness *witness, int node, uint64_t index,
         return;
     }
     *at_of(witness, node) = index;
-    fixed = fixed_at(witness, index);
+    ALLOC_GROW_ZEROED(witness->fixed, index + 1, witness->room);
+    fixed = &witness->fixed[index];
     if (fixed->term == 0)
         fix(witness, node, index, fixed, term, number);
 }
