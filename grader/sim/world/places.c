@@ -226,18 +226,24 @@ static bool is_lab_code(const char *place)
     return digits > 0 && folder[digits] == '-';
 }
 
-/* The places of an offset, one per line. */
-static void describe(const struct code *code, uintptr_t offset,
-                     char lines[MAX_ENTRY_BYTES])
+/* The places of a marker, one per line; some lines are empty. The next call
+ * reuses the buffer. */
+static char *describe(const struct code *code, const struct marker *marker)
 {
-    const struct entry *entry = slot_of(code, offset);
+    static char lines[PLACES_MAX_FRAMES * MAX_ENTRY_BYTES + 1];
 
-    if (entry != NULL && entry->code != NULL && entry->lines[0] != '\0')
-        snprintf(lines, MAX_ENTRY_BYTES, "%.*s", MAX_ENTRY_BYTES - 1,
-                 entry->lines);
-    else
-        snprintf(lines, MAX_ENTRY_BYTES, "offset 0x%llx of %.400s",
-                 (unsigned long long)offset, code->path);
+    lines[0] = '\0';
+    for (int i = 0; i < marker->count; i++) {
+        const struct entry *entry = slot_of(code, marker->offsets[i]);
+
+        if (entry != NULL && entry->code != NULL && entry->lines[0] != '\0')
+            append(lines, sizeof(lines), "%.*s\n", MAX_ENTRY_BYTES - 1,
+                   entry->lines);
+        else
+            append(lines, sizeof(lines), "offset 0x%llx of %.400s\n",
+                   (unsigned long long)marker->offsets[i], code->path);
+    }
+    return lines;
 }
 
 /* Appends the frames of a coroutine that are in lab code. */
@@ -246,22 +252,17 @@ static void expand_lab(const struct code *code, const struct marker *marker,
 {
     bool has_lab_frame = false;
     bool is_from_kit = false;
+    char *rest = describe(code, marker);
+    const char *place;
 
-    for (int i = 0; i < marker->count; i++) {
-        char lines[MAX_ENTRY_BYTES];
-        char *rest = lines;
-        const char *place;
-
-        describe(code, marker->offsets[i], lines);
-        while ((place = strsep(&rest, "\n")) != NULL) {
-            if (is_lab_code(place)) {
-                append(text, size_bytes, " at %s", place);
-                has_lab_frame = true;
-                is_from_kit = false;
-            } else if (strstr(place, ".c:") != NULL &&
-                       strstr(place, "runtime/co") == NULL) {
-                is_from_kit = true;
-            }
+    while ((place = strsep(&rest, "\n")) != NULL) {
+        if (is_lab_code(place)) {
+            append(text, size_bytes, " at %s", place);
+            has_lab_frame = true;
+            is_from_kit = false;
+        } else if (strstr(place, ".c:") != NULL &&
+                   strstr(place, "runtime/co") == NULL) {
+            is_from_kit = true;
         }
     }
     if (has_lab_frame && is_from_kit)
@@ -272,16 +273,11 @@ static int count_lab_frames(const struct code *code,
                             const struct marker *marker)
 {
     int count = 0;
+    char *rest = describe(code, marker);
+    const char *place;
 
-    for (int i = 0; i < marker->count; i++) {
-        char lines[MAX_ENTRY_BYTES];
-        char *rest = lines;
-        const char *place;
-
-        describe(code, marker->offsets[i], lines);
-        while ((place = strsep(&rest, "\n")) != NULL)
-            count += is_lab_code(place);
-    }
+    while ((place = strsep(&rest, "\n")) != NULL)
+        count += is_lab_code(place);
     return count;
 }
 
@@ -291,26 +287,21 @@ static void expand(const struct code *code, const struct marker *marker,
     bool is_single = strcmp(marker->label, "line") == 0;
     bool is_stack = strcmp(marker->label, "stack") == 0;
     char first[MAX_ENTRY_BYTES] = "";
+    char *rest = describe(code, marker);
+    const char *place;
 
-    for (int i = 0; i < marker->count; i++) {
-        char lines[MAX_ENTRY_BYTES];
-        char *rest = lines;
-        const char *place;
-
-        describe(code, marker->offsets[i], lines);
-        while ((place = strsep(&rest, "\n")) != NULL) {
-            if (place[0] == '\0' || strstr(place, "sim/shim.c:") != NULL ||
-                is_generated(place))
-                continue;
-            if (!is_single) {
-                append(text, size_bytes, "\n   %s at %s",
-                       is_stack ? "" : marker->label, place);
-            } else if (is_lab_code(place)) {
-                append(text, size_bytes, " at %s", place);
-                return;
-            } else if (first[0] == '\0') {
-                snprintf(first, sizeof(first), "%s", place);
-            }
+    while ((place = strsep(&rest, "\n")) != NULL) {
+        if (place[0] == '\0' || strstr(place, "sim/shim.c:") != NULL ||
+            is_generated(place))
+            continue;
+        if (!is_single) {
+            append(text, size_bytes, "\n   %s at %s",
+                   is_stack ? "" : marker->label, place);
+        } else if (is_lab_code(place)) {
+            append(text, size_bytes, " at %s", place);
+            return;
+        } else if (first[0] == '\0') {
+            snprintf(first, sizeof(first), "%s", place);
         }
     }
     if (first[0] != '\0')
