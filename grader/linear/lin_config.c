@@ -153,15 +153,6 @@ static bool tells_version(const struct config_op *op)
     return false;
 }
 
-static bool only_looks(const struct lin_op *op)
-{
-    for (uint32_t i = 0; i < op->step_count; i++) {
-        if (!step_only_looks(&op->steps[i]))
-            return false;
-    }
-    return true;
-}
-
 void config_init(struct config *config, const struct search_task *task)
 {
     uint32_t count = task->count;
@@ -182,7 +173,7 @@ void config_init(struct config *config, const struct search_task *task)
         op->hash = hash_of(i, UINT64_C(0x5eed));
         op->is_optional = item->return_us == LIN_NEVER;
         op->is_single = item->op->step_count == 1;
-        op->only_looks = !op->is_optional && only_looks(item->op);
+        op->only_looks = !op->is_optional && op_only_looks(item->op);
         config->has_optional_multi |= op->is_optional && !op->is_single;
         config->has_versions = config->has_versions || tells_version(op);
     }

@@ -27,6 +27,16 @@ struct lin_op {
     char *text;          /* for people: SET x 4 => OK */
 };
 
+/* Whether it is known to have written nothing. */
+static inline bool op_only_looks(const struct lin_op *op)
+{
+    for (uint32_t i = 0; i < op->step_count; i++) {
+        if (op->return_us == LIN_NEVER || !step_only_looks(&op->steps[i]))
+            return false;
+    }
+    return true;
+}
+
 /* An operation as the search is to see it. */
 struct search_item {
     const struct lin_op *op; /* what was done */

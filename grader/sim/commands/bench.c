@@ -91,14 +91,6 @@ static void print_parts(void)
                100 * samples[PART_WORLD] / all);
 }
 
-static double cpu_seconds(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
-}
-
 /* Of processes that nodes had to themselves, and that are gone. */
 static double child_seconds(void)
 {
@@ -193,9 +185,9 @@ int bench_run(const struct code *code, int nodes, unsigned seconds,
     for (int id = 1; id <= nodes; id++)
         world_start(bench.world, id, &(struct world_start){0});
     sample_every(SAMPLE_US);
-    took = cpu_seconds();
+    clock_t began = clock();
     pass(&bench, seconds * UINT64_C(1000000));
-    took = cpu_seconds() - took;
+    took = (double)(clock() - began) / CLOCKS_PER_SEC;
     sample_every(0);
     counts = world_counts(bench.world);
     if (bench.witness != NULL)

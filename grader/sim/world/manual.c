@@ -53,24 +53,13 @@ bool manual_hold(struct host *host, struct event *event)
     return true;
 }
 
-/* Takes a held event off the list, and queues it. */
-static void release(struct world *world, struct event **place)
-{
-    struct event *event = *place;
-
-    *place = event->next;
-    event->at_us = world->now_us;
-    event->sequence = ++world->hosts[event->host].sequence;
-    events_put(&world->events, event);
-}
-
 static void release_ready(struct world *world)
 {
     for (struct event **place = &world->held; *place != NULL;) {
         if (must_wait(&world->hosts[(*place)->host], *place))
             place = &(*place)->next;
         else
-            release(world, place);
+            world_requeue(world, place);
     }
 }
 
@@ -213,7 +202,7 @@ static void let_through(struct world *world, struct event **place)
 {
     world->released = *place;
     if (*place != NULL)
-        release(world, place);
+        world_requeue(world, place);
 }
 
 void manual_deliver(struct world *world, uint64_t frame)
