@@ -189,11 +189,10 @@ static void put_waiters(struct node *node, int16_t id)
 
 static void ask_raft(struct host *host, void *unused)
 {
-    void *symbol = image_symbol(host->image, "conclave_raft_state");
-    void (*write_state)(char *, size_t);
+    void (*write_state)(char *, size_t) = image_symbol(host->image,
+                                                       "conclave_raft_state");
 
-    memcpy(&write_state, &symbol, sizeof(write_state));
-    if (symbol != NULL)
+    if (write_state != NULL)
         write_state(raft_text, sizeof(raft_text));
 }
 

@@ -123,14 +123,12 @@ static void scan_stack(void *arg, const char *from, const char *to,
 static bool mark_reachable(struct scan *scan, const struct image *image,
                            size_t step)
 {
-    void *symbol = image_symbol(image, "co_each_stack");
     void (*co_each_stack)(void (*)(void *, const char *, const char *, void *),
-                          void *);
+                          void *) = image_symbol(image, "co_each_stack");
     const char *from, *to;
 
-    if (symbol == NULL)
+    if (co_each_stack == NULL)
         return false;
-    memcpy(&co_each_stack, &symbol, sizeof(co_each_stack));
     memset(scan->marks, 0, scan->count * sizeof(*scan->marks));
     scan->step = step;
     scan->mark = REACHED;

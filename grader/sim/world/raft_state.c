@@ -24,10 +24,8 @@ static void *question_of(const struct host *host)
 
 static void ask(struct host *host, void *unused)
 {
-    void *symbol = question_of(host);
-    void (*write_state)(char *, size_t);
+    void (*write_state)(char *, size_t) = question_of(host);
 
-    memcpy(&write_state, &symbol, sizeof(write_state));
     write_state(line, sizeof(line));
 }
 

@@ -47,16 +47,15 @@ static bool add_line(void *arg)
 
 void waits_describe(struct host *host, char *text, size_t size_bytes)
 {
-    void *symbol = image_symbol(host->image, "co_visit");
-    void (*co_visit)(bool (*)(void *), void *);
+    void (*co_visit)(bool (*)(void *), void *) = image_symbol(host->image,
+                                                              "co_visit");
     char *lines;
 
     host->ops->describe(text, size_bytes);
-    if (symbol == NULL || (lines = strdup(text)) == NULL)
+    if (co_visit == NULL || (lines = strdup(text)) == NULL)
         return;
 
     struct merge merge = {host->image, lines, text, size_bytes, 0};
-    memcpy(&co_visit, &symbol, sizeof(co_visit));
     co_visit(add_line, &merge);
     snprintf(merge.text, merge.room, "%s", merge.rest);
     free(lines);
