@@ -12,10 +12,9 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Iterator, NamedTuple, Sequence
+from typing import Iterator, NamedTuple
 
 from conclave.bugs.statements import PROBE, Parsed, Parser
-from conclave.common.c_source import CLOSE, OPEN
 
 _JUMPS = ("return", "break", "continue", "goto")
 _STOPS = (";", ",", "?", ":", "return", "||", "=", "+=", "-=", "|=", "&=")
@@ -144,21 +143,10 @@ class Source(Parser):
             + self._text(upper.first, upper.last),
             f"{self._text_of(lower.own)} before {self._text_of(upper.own)}")
 
-    def _reach(self, at: int, step: int, stops: Sequence[str]) -> int:
-        """The last token before a stop or the enclosing bracket."""
-        inner, outer = (OPEN, CLOSE) if step > 0 else (CLOSE, OPEN)
-        at += step
-        while self.tokens[at] not in (*stops, *outer):
-            at = (self.mate[at] if self.tokens[at] in inner else at) + step
-        return at - step
-
     def _operand_around(self, at: int) -> str:
         stops = (*_STOPS, "&&")
         return self._text(self._reach(at, -1, stops),
                           self._reach(at, 1, stops))
-
-    def _text(self, first: int, last: int) -> str:
-        return self.source[self.start(first):self.end(last)]
 
     def _text_of(self, tokens: range) -> str:
         return self._text(tokens.start, tokens.stop - 1)

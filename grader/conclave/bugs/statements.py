@@ -73,15 +73,13 @@ def with_probes(source: str, statements: Sequence[Statement], first: int
     return "".join([*pieces, source[at:]])
 
 
-class Parser:
+class Parser(c_source._Tokens):
     """Knows only as much of C as it takes to tell where statements begin."""
 
     def __init__(self, source: str):
-        self._matches = c_source.tokens_in(_CONDITIONAL.sub(
-            lambda one: " " * len(one[0]), source))
-        self.source = source
-        self.tokens = [one[0] for one in self._matches]
-        self.mate = c_source.paired(self.tokens)
+        super().__init__(
+            _CONDITIONAL.sub(lambda one: " " * len(one[0]), source))
+        self.source = source  # with its conditional code
         self.statements: List[Parsed] = []
         at = 0
         while at < len(self.tokens):
@@ -90,13 +88,6 @@ class Parser:
                 self._statement(at, range(0))
             at = self._skip(at)
         self.statements.sort(key=lambda parsed: parsed.first)
-
-    def start(self, at: int) -> int:
-        """The offset of a token in the file."""
-        return self._matches[at].start()
-
-    def end(self, at: int) -> int:
-        return self._matches[at].end()
 
     def _skip(self, at: int) -> int:
         """The position after a token, or after all that a bracket opens."""

@@ -12,7 +12,7 @@ import bisect
 import itertools
 import re
 from dataclasses import dataclass, replace
-from typing import Callable, Dict, Iterator, List, Optional, Tuple
+from typing import Callable, Collection, Dict, Iterator, List, Optional, Tuple
 
 from .c_conditions import CERTAIN, UNKNOWN, Answer, Preprocessor
 
@@ -131,6 +131,34 @@ def paired(tokens: List[str]) -> Dict[int, int]:
             partner[at] = opened.pop()
             partner[partner[at]] = at
     return partner
+
+
+class _Tokens:
+    """The tokens of one file, with its brackets paired."""
+
+    def __init__(self, source: str):
+        self.source = source
+        self._matches = tokens_in(source)
+        self.tokens = [one[0] for one in self._matches]
+        self.mate = paired(self.tokens)
+
+    def start(self, at: int) -> int:
+        """The offset of a token in the file."""
+        return self._matches[at].start()
+
+    def end(self, at: int) -> int:
+        return self._matches[at].end()
+
+    def _text(self, first: int, last: int) -> str:
+        return self.source[self.start(first):self.end(last)]
+
+    def _reach(self, at: int, step: int, stops: Collection[str]) -> int:
+        """The last token before a stop or the enclosing bracket."""
+        inner, outer = (OPEN, CLOSE) if step > 0 else (CLOSE, OPEN)
+        at += step
+        while self.tokens[at] not in stops and self.tokens[at] not in outer:
+            at = (self.mate[at] if self.tokens[at] in inner else at) + step
+        return at - step
 
 
 def _top_level(source: str, headers: Headers = _no_header

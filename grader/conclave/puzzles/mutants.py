@@ -10,10 +10,9 @@ from __future__ import annotations
 import bisect
 import re
 from dataclasses import dataclass
-from typing import Collection, Iterable, Iterator, List, Tuple
+from typing import Iterable, Iterator, List, Tuple
 
 from ..common import c_source
-from ..common.c_source import CLOSE, OPEN
 
 _ASSIGN = ("=", "+=", "-=", "|=", "&=")
 _STOPS = (";", ",", "?", ":", "return", "||", *_ASSIGN)
@@ -86,15 +85,13 @@ def of_file(name: str, text: str) -> List[Mutant]:
             if not _NOISE.search(one.old)]
 
 
-class _File:
-    """The tokens of one file, with its brackets paired."""
+class _File(c_source._Tokens):
+    """Finds the changes to one file."""
 
     def __init__(self, name: str, text: str):
-        self.name, self.text = name, text
-        self.found = c_source.tokens_in(text)
-        self.tokens = [one[0] for one in self.found]
+        super().__init__(text)
+        self.name = name
         self.starts = [0, *(one.end() for one in re.finditer("\n", text))]
-        self.mate = c_source.paired(self.tokens)
 
     def mutants(self) -> Iterator[Mutant]:
         at = 1
@@ -114,20 +111,20 @@ class _File:
             for operator, first, last, new in edits:
                 if first > last:
                     continue
-                start, end = self.found[first].start(), self.found[last].end()
+                start, end = self.start(first), self.end(last)
                 if not new and self.tokens[first] in ("&&", "||"):
-                    start = self.found[first - 1].end()
+                    start = self.end(first - 1)
                 elif not new and self.tokens[last] in ("&&", "||"):
-                    end = self.found[last + 1].start()
+                    end = self.start(last + 1)
                 line = bisect.bisect_right(self.starts, start)
-                before = self.text[self.starts[line - 1]:start]
-                after = self.text[end:].partition("\n")[0]
-                old = before + self.text[start:end] + after
+                before = self.source[self.starts[line - 1]:start]
+                after = self.source[end:].partition("\n")[0]
+                old = before + self.source[start:end] + after
                 if old.count("\n") < _MAX_LINES:
                     yield Mutant(
                         self.name, line, old, (before + new + after).rstrip(),
                         operator, self.tokens[name], self._line(name),
-                        self._line(self.mate[body]), self._source(first, last),
+                        self._line(self.mate[body]), self._text(first, last),
                         self._statement(first, last, body))
 
     def _statement(self, first: int, last: int, body: int) -> Tuple[int, int]:
@@ -165,8 +162,8 @@ class _File:
         elif _BOUND.fullmatch(token) and self.tokens[at + 1] == "(":
             comma, end = self._reach(at + 1, 1, (",",)) + 1, self.mate[at + 1]
             if comma != end:
-                yield "bound", at, end, self._source(at + 2, comma - 1)
-                yield "bound", at, end, self._source(comma + 1, end - 1)
+                yield "bound", at, end, self._text(at + 2, comma - 1)
+                yield "bound", at, end, self._text(comma + 1, end - 1)
         elif before in (";", "{", "}", "else", ")") and token.isidentifier() \
                 and token not in _KEYWORDS and not self._one_line(at - 1, at):
             end, after = self._reach(at, 1, (";",)) + 1, self.tokens[at + 1]
@@ -185,10 +182,10 @@ class _File:
         tokens, token = self.tokens, self.tokens[at]
         if token == "majority" and tokens[at + 1] == "(":
             end = self.mate[at + 1]
-            inner = self._source(at + 2, end - 1)
+            inner = self._text(at + 2, end - 1)
             yield "half", at, end, \
                 f"({inner}) / 2" if " " in inner else f"{inner} / 2"
-        elif token == ">" and _HALF.search(self._source(
+        elif token == ">" and _HALF.search(self._text(
                 self._reach(at, -1, _STOPS), self._reach(at, 1, _STOPS))):
             yield "half", at, at, ">="
         elif tokens[at - 1:at + 1] == ["/", "2"]:
@@ -228,21 +225,10 @@ class _File:
                        for sign in ("<", "<=", ">", ">="))
         for arm in (at + 1, colon - 1), (colon + 1, last):
             yield "bound" if is_bound else "branch", first, last, \
-                self._source(*arm)
-
-    def _reach(self, at: int, step: int, stops: Collection[str]) -> int:
-        """The last token before a stop or the enclosing bracket."""
-        inner, outer = (OPEN, CLOSE) if step > 0 else (CLOSE, OPEN)
-        at += step
-        while self.tokens[at] not in stops and self.tokens[at] not in outer:
-            at = (self.mate[at] if self.tokens[at] in inner else at) + step
-        return at - step
-
-    def _source(self, first: int, last: int) -> str:
-        return self.text[self.found[first].start():self.found[last].end()]
+                self._text(*arm)
 
     def _line(self, at: int) -> int:
-        return bisect.bisect_right(self.starts, self.found[at].start())
+        return bisect.bisect_right(self.starts, self.start(at))
 
     def _one_line(self, first: int, last: int) -> bool:
         return self._line(first) == self._line(last)
