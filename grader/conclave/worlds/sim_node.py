@@ -6,7 +6,6 @@ import asyncio
 from typing import TYPE_CHECKING, Callable, Dict, List, Tuple
 
 from ..common.failure import Failure
-from ..common.patience import PROGRESS_LIMIT_S, within
 from ..common.resp import Connection
 from ..language.node import (KEEPS_RUNNING, Node, at_its_start,
                              fatal_exit)
@@ -109,15 +108,6 @@ class SimNode(Node):
         """As SIGTERM: it should drain and end."""
         self.running().ending = True
         self._world.order("terminate", self.id)
-
-    async def exited(self) -> int:
-        """Waits for the end of a node that was told to stop; its status."""
-        from .real_node import no_end_after_sigterm
-        try:
-            return await within(PROGRESS_LIMIT_S,
-                                asyncio.shield(self.running().ended))
-        except asyncio.TimeoutError:
-            raise no_end_after_sigterm(self.id) from None
 
     def disk_files(self) -> Dict[str, int]:
         words = self._world.order("files", self.id)
