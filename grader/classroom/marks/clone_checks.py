@@ -15,7 +15,7 @@ from ..common.notice import notice
 from ..intake.attempt import TAG, graded_in
 from ..intake.clones import CHECKED_OUT, MERGED
 from ..results.store import Graded
-from . import lateness
+from . import attempts, lateness
 from .lateness import Late
 
 _moment = datetime.datetime.fromisoformat
@@ -47,14 +47,6 @@ def check(team: Sequence[Graded],
     return warnings, remarks
 
 
-def _cutoff(one: Graded, late: Optional[Late]) -> Optional[datetime.datetime]:
-    """The time up to which a clone's commits were graded; None for all."""
-    earlier = lateness.earlier_attempt(one)
-    time = times.from_iso(earlier.when) if earlier and earlier.when else \
-        lateness.last_submitted(one, late)
-    return lateness.commit_limit(one, time, late) if time else None
-
-
 def _left_out(
         team: Sequence[Graded], changes: Mapping[str, Sequence[str]],
         late: Optional[Late]) -> Iterator[Tuple[str, datetime.datetime, bool]]:
@@ -62,7 +54,7 @@ def _left_out(
     one = team[0]
     attempt = graded_in(one.meta)
     is_tagged = attempt is not None and attempt.kind == TAG
-    cutoff = _cutoff(one, late)
+    cutoff = attempts.cutoff(one, late)
     limits = ([cutoff] if cutoff else []) + [
         lateness.deadline_of(each, late) for each in team if late and cutoff]
     limit = max(filter(None, limits), default=None)
