@@ -72,6 +72,10 @@ class OlderLabs(unittest.TestCase):
         with tempfile.TemporaryDirectory(dir=ROOT / BUILD) as work:
             with tarfile.open(ARCHIVE) as tar:
                 tar.extractall(f"{work}/stages")
+            # The name was free until kit 1.16, and the kit must not call this.
+            pathlib.Path(work, "stages/11-transactions/mine.c").write_text(
+                "void await_txn_group(void);\n"
+                "void await_txn_group(void) { __builtin_trap(); }\n")
             make("node-transactions.so", f"STAGES={work}/stages",
                  f"OUT={work}/out")
             for scenario in (all_older, one_older, none_older):

@@ -13,7 +13,7 @@
 
 static int await_fallback(int shard, struct bytes request, struct buf *answer);
 
-int await_txn_group(int group, struct bytes request, struct buf *answer)
+static int await_answer(int group, struct bytes request, struct buf *answer)
 {
     struct buf reply = {0};
 
@@ -29,6 +29,13 @@ int await_txn_group(int group, struct bytes request, struct buf *answer)
         outcome = ROUTE_ELSEWHERE;
     buf_free(&reply);
     return outcome;
+}
+
+/* A lab of an earlier kit may have a function of its own with this name. */
+__attribute__((weak)) int await_txn_group(int group, struct bytes request,
+                                          struct buf *answer)
+{
+    return await_answer(group, request, answer);
 }
 
 /* For the labs of earlier kits, which have no routing.c. */
@@ -69,7 +76,7 @@ static int await_fallback(int shard, struct bytes request, struct buf *answer)
 
         cancel_open(&scope);
         cancel_after(&scope, look_ms);
-        int outcome = await_txn_group(group, request, answer);
+        int outcome = await_answer(group, request, answer);
         cancel_close(&scope);
         if (outcome == OK)
             return OK;
