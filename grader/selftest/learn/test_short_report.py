@@ -155,6 +155,15 @@ class Screen(WithScreen):
                 self.assertRegex(text, "(?s)FAILED.*<expected>.*</actual>")
                 self.assertIn("q:quit", text)
 
+    def test_missing_files_leave_room_for_the_report(self):
+        for path in (self.labs / "1-rpc").glob("*.c"):
+            path.unlink()
+        self.open(self.start())
+        self.check(outcome_of(grade_of(random_failure(random.Random(3)))))
+        self.size = 80, 24
+        self.assertRegex(" ".join(self.text().split()),
+                         r"frame\.c.* more are missing.*FAILED.*</actual>")
+
     def test_keys_add_the_hint_and_the_full_report(self):
         self.open(self.start())
         self.check(outcome_of(grade_of(random_failure(random.Random(3)))))
