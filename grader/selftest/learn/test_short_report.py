@@ -164,6 +164,13 @@ class Screen(WithScreen):
         self.assertRegex(" ".join(self.text().split()),
                          r"frame\.c.* more are missing.*FAILED.*</actual>")
 
+    def test_a_report_hides_the_task_unless_both_fit(self):
+        self.open(self.start())
+        self.check(outcome_of(grade_of(random_failure(random.Random(3)))))
+        for self.size, fits in ((100, 400), True), ((100, 40), False):
+            self.assertEqual("Assignment: " in self.text(), fits)
+            self.assertEqual("more lines" in self.text(), not fits)
+
     def test_keys_add_the_hint_and_the_full_report(self):
         self.open(self.start())
         self.check(outcome_of(grade_of(random_failure(random.Random(3)))))
