@@ -10,7 +10,6 @@ from conclave_lab_5_kv.words import others
 
 from ._clerks import LIMIT_MS, App, Clerk, clerks, options
 from ._history import DONE, history_of
-from .messages import CLERK
 
 _FAULTS = ("crash", "pause", "partition", "eviction", "slow link", "no leader")
 _TTLS_MS = (150, 300, 600, 1500)
@@ -68,7 +67,7 @@ class _Storm:
             await c.link(leader, follower, loss=0.2)
             duration_ms += 1200
         elif fault != "pause":
-            await c.link(leader, "*", withheld=CLERK)
+            await app.withhold(leader, "*")
             await c.sleep(rng.uniform(200, 500))
         if fault == "crash":
             await app.restart(node)
