@@ -1,4 +1,4 @@
-"""The first check of each test that moves or restores a transaction's state."""
+"""The first check of each test that moves or restores transaction state."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ async def check_state_is_saved(c: Cluster, node: int = 1,
     c.check(not isinstance(reply, list), node=node,
             rule="labs/11-transactions/README.md, Task 6",
             expected=f"after a restart from a snapshot, shard {shard} still "
-            "refuses the Prepare of transaction 1: transaction 2 has ended, and "
-            "transaction 3 has locked the key",
+            "refuses the Prepare of transaction 1: transaction 2 has ended, "
+            "and transaction 3 has locked the key",
             observed=f"it returned {vote_text(reply)}",
             hint="locks_put and locks_get must carry all of a shard's "
             "transaction state.")
