@@ -97,10 +97,11 @@ def find(root: pathlib.Path, folder: str, name: str) -> Optional[Contract]:
              if name in _read(path) and name in _declarations(path)]
     if not paths:
         return None
+    listed = {header: (names, text) for header, names, text
+              in reversed(_items_by_header(root)) if name in names}
     # A header may hide another header's function behind a macro.
     path = min(paths, key=lambda one: (
-        one.parent.name != folder, _declarations(one)[name].startswith("#")))
-    names, text = next((
-        (names, text) for header, names, text in _items_by_header(root)
-        if header == path.name and name in names), ((name,), ""))
+        one.parent.name != folder, _declarations(one)[name].startswith("#"),
+        one.name not in listed))
+    names, text = listed.get(path.name, ((name,), ""))
     return Contract(path.name, _declarations(path)[name], names, text)

@@ -17,7 +17,7 @@ from typing import (Dict, Iterable, Iterator, List, Mapping, NamedTuple,
 from basics import atomic, lab_names, sources
 
 from ..course import kit, starters
-from ..submissions import begun, design
+from ..submissions import begun
 from . import code, history_1_8
 from .checkpoints import (DONE, MODEL, PASSED_AGAIN, REPLACED, Checkpoint,
                           Labs, SavedLab, Store, pack)
@@ -155,18 +155,16 @@ class History:
             self._kit = self._kit_stamp()
             code.forget_skeletons()
 
-    def _is_fixed(self, folder: str, name: str, content: bytes) -> bool:
+    def _is_fixed(self, folder: str, name: str) -> bool:
         """Whether a file is a public header, which only an update changes."""
         return name.endswith(".h") and \
             f"{folder}/{name}" in kit.originals(self._root) and \
-            name not in starters.private_headers(folder) and \
-            not design.owns_header(self._root, folder, name, content)
+            name not in starters.private_headers(folder)
 
     def _files(self, folder: str) -> Dict[str, bytes]:
         return {name: content for name, content
                 in self._progress.code(folder).sources.items()
-                if content is not None
-                and not self._is_fixed(folder, name, content)}
+                if content is not None and not self._is_fixed(folder, name)}
 
     def _is_given(self, path: str, content: bytes) -> bool:
         if path.endswith(".h"):
@@ -193,7 +191,7 @@ class History:
         kept = {name: now[name] for name in now if name in headers}
         return {name: content for name, content
                 in {**kept, **saved.files, **given}.items()
-                if not self._is_fixed(folder, name, content)}
+                if not self._is_fixed(folder, name)}
 
     # Going back
 

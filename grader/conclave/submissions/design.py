@@ -16,20 +16,15 @@ from ..course import guidance, kit, starters
 from .stage_files import BadFile, bare, is_source, plain, read_regular
 
 _INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*"([^"]+)"', re.MULTILINE)
-# The headers of optional steps that are newer than their labs.
-_LATER_HEADERS = ("10-sharding/placement.h", "11-transactions/routing.h",
-                  "13-gossip/overwrite.h")
 
 
 def owns_header(root: pathlib.Path, folder: str, name: str, content: bytes
                 ) -> bool:
     """Whether a header is the student's own, although the skeleton has one of
     that name. An edited copy of the skeleton's is not, except at `open`."""
-    given = kit.originals(root).get(f"{folder}/{name}", b"")
-    if f"{folder}/{name}" in _LATER_HEADERS:
-        return _declared(given).isdisjoint(_declared(content))
     if name not in starters.private_headers(folder):
         return False
+    given = kit.originals(root).get(f"{folder}/{name}", b"")
     if bare(content) == bare(given):
         return False
     declared = _declared(given)
