@@ -167,9 +167,13 @@ class Screen(WithScreen):
     def test_a_report_hides_the_task_unless_both_fit(self):
         self.open(self.start())
         self.check(outcome_of(grade_of(random_failure(random.Random(3)))))
-        for self.size, fits in ((100, 400), True), ((100, 40), False):
-            self.assertEqual("Assignment: " in self.text(), fits)
-            self.assertEqual("more lines" in self.text(), not fits)
+        cases = set()
+        for rows in range(40, 200, 4):
+            self.size = 100, rows
+            fits = "more lines" not in self.text()
+            self.assertEqual("Assignment: " in self.text(), fits, rows)
+            cases.add(fits)
+        self.assertEqual(cases, {True, False})
 
     def test_keys_add_the_hint_and_the_full_report(self):
         self.open(self.start())

@@ -142,6 +142,40 @@ class Trials(unittest.TestCase):
         shutil.rmtree(self.nodes.with_name("sim-unsynced"), ignore_errors=True)
         return build("sim-unsynced", f"STAGE_persistence={folder}")[1]
 
+    def explore_faulty(self, plan, folder, function, statement, schedule,
+                       *words):
+        """Runs a schedule on the reference, with one more statement at the
+        start of a lab's function. Returns the output."""
+        out = self.nodes.with_name(f"sim-faulty-{plan}")
+        shutil.rmtree(out, ignore_errors=True)
+        lab = shutil.copytree(ROOT / "solution" / folder, out / folder)
+        for file in lab.glob("*.c"):
+            file.write_text(re.sub(rf"(?m)^\w.* {function}\(void\)\n{{",
+                                   rf"\g<0> {statement}", file.read_text()))
+        (out / "schedule").write_text("\n".join(["0 start *", *schedule, ""]))
+        make(f"node-{NODES[plan]}.so", f"OUT={BUILD}/release/{out.name}",
+             "STAGES=solution", f"STAGE_{folder.partition('-')[2]}={lab}")
+        return self.run_sim("explore", plan, "nodes=3", "seeds=1", *words,
+                            f"schedule={out}/schedule", nodes=out)[1]
+
+    def test_an_exit_after_a_power_cut_is_reported_as_one(self):
+        text = self.explore_faulty(
+            "disk", "4-persistence", "await_store_open",
+            'if (node_incarnation() > 1) node_fatal("no restart");',
+            ["0 clients 3 50", "1000000 powercut"])
+        self.assertRegex(text, "rule=power-cut .* symptom=exit ")
+
+    def test_a_deposed_leaders_backup_is_stale(self):
+        schedule = ["2000000 partition leader rest"]
+        for node in 1, 2, 3:
+            schedule += [f"4{node}00000 backup start {node}",
+                         f"4{node}50000 backup next"]
+        text = self.explore_faulty(
+            "store", "3-replication", "await_leadership",
+            "if (raft.role == LEADER) return PROPOSED_OK;",
+            [*schedule, "4500000 heal"], "without=confirmed,leased")
+        self.assertRegex(text, "rule=one-store .* sent a backup of index 1,")
+
     def test_without_syncs_nothing_passes(self):
         with tempfile.TemporaryDirectory() as scratch:
             nodes = self.without_syncs(os.path.join(scratch, "unsynced"))
