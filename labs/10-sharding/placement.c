@@ -3,6 +3,7 @@
  */
 #include "placement.h"
 
+#include "controller.h"
 #include "node.h"
 
 int await_groups_join(uint32_t groups)

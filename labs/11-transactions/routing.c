@@ -4,6 +4,7 @@
 #include "routing.h"
 
 #include "co.h"
+#include "controller.h"
 
 int await_txn_route(int shard, struct bytes request, struct buf *answer)
 {

@@ -10,6 +10,7 @@
 // END SOLUTION
 #include "placement.h"
 
+#include "controller.h"
 #include "node.h"
 
 // BEGIN SOLUTION

@@ -11,6 +11,7 @@
 #include "routing.h"
 
 #include "co.h"
+#include "controller.h"
 
 // BEGIN SOLUTION
 #define PAUSE_MS       5

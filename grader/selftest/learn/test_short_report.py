@@ -168,7 +168,7 @@ class Screen(WithScreen):
         self.open(self.start())
         self.check(outcome_of(grade_of(random_failure(random.Random(3)))))
         cases = set()
-        for rows in range(40, 200, 4):
+        for rows in range(40, 400, 8):
             self.size = 100, rows
             fits = "more lines" not in self.text()
             self.assertEqual("Assignment: " in self.text(), fits, rows)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "co.h"
+#include "controller.h"
 #include "node.h"
 
 #define MAX_BACKOFF_MS 50

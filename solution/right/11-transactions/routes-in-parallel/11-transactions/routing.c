@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "co.h"
+#include "controller.h"
 #include "event.h"
 #include "node.h"
 

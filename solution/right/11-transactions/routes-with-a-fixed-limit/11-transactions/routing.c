@@ -4,6 +4,7 @@
 #include "routing.h"
 
 #include "co.h"
+#include "controller.h"
 
 #define LIMIT_MS 12000
 #define PAUSE_MS 200

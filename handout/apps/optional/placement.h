@@ -8,7 +8,7 @@
 #ifndef CONCLAVE_PLACEMENT_H
 #define CONCLAVE_PLACEMENT_H
 
-#include "controller.h"
+#include <stdint.h>
 
 enum {
     PLACEMENT_NO_GROUP = -60,  /* no serving group would remain */

@@ -9,7 +9,9 @@
 #ifndef CONCLAVE_ROUTING_H
 #define CONCLAVE_ROUTING_H
 
-#include "controller.h"
+#include "wire.h"
+
+struct shard_map;
 
 enum {
     ROUTE_ELSEWHERE = -62, /* the group does not serve the shard */
