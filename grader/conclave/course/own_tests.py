@@ -15,10 +15,10 @@ from basics import strays
 from ..common.failure import GraderError
 from . import _test_copies, discover, inputs
 from .discover import Course
-from .spec import Lab, Test
+from .spec import _OWN_PART, Lab, Test
 
 DIRECTORY = strays.OWN_TESTS
-PART = "mine"
+PART = _OWN_PART
 _PACKAGE = "conclave_mine_"
 
 Loader = Callable[[pathlib.Path, Lab], Sequence[Test]]
