@@ -113,3 +113,39 @@ class Command(unittest.TestCase):
         self.assertLessEqual(
             {str(path.relative_to(self.root)), f"solution/{LAB}/mistakes"},
             {one.partition(": ")[0] for one in decisions})
+
+    def conflict(self):
+        """Returns an edit that conflicts with one bug, and that bug's draft."""
+        new = SOURCE.replace("term <= raft.current_term",
+                             "!(raft.current_term < term)")
+        draft = re.search(r"term-falls.patch: .*; edit (\S+)",
+                          "\n".join(self.refresh(new).decisions))[1]
+        return new, self.root / draft
+
+    def test_a_conflict_is_resolved_in_c(self):
+        new, draft = self.conflict()
+        self.assertRegex(draft.read_text(),
+                         r"(?ms)^<{7} .*current_term < term.*^={7}$.*^>{7} ")
+        resolved = new.replace("current_term < term", "current_term != term")
+        for text, fault in ((draft.read_text(), "markers remain"),
+                            (new, "change is missing"),
+                            (resolved + "}", "no longer compiles")):
+            draft.write_text(text)
+            self.assertIn(fault, "".join(self.refresh(new).decisions))
+            self.assertEqual(draft.read_text(), text)
+        draft.write_text(resolved)
+        self.refresh(new)
+        bug = planted.load(self.bugs / "term-falls.patch")
+        self.assertEqual(bug.changes[0].apply(new), resolved)
+        self.assertFalse(draft.exists())
+
+    def test_a_second_edit_keeps_a_resolution(self):
+        new, draft = self.conflict()
+        resolved = new.replace("current_term < term", "current_term != term")
+        draft.write_text(resolved)
+        for edit in (lambda text: text + "/* The end. */\n",
+                     lambda text: text.replace("!(raft.cur", "0 == (raft.cur")):
+            new, resolved = edit(new), edit(resolved)
+            self.refresh(new)
+            bug = planted.load(self.bugs / "term-falls.patch")
+            self.assertEqual(bug.changes[0].apply(new), resolved)

@@ -1,5 +1,9 @@
 """`make patches`: adapts the seeded bugs, the correct variants and the steps'
-rules to an edit of the reference solution, and lists what needs a decision."""
+rules to an edit of the reference solution, and lists what needs a decision.
+
+A patch that conflicts or no longer compiles stays as it is until its draft
+(patch_drafts.py) is repaired.
+"""
 
 from __future__ import annotations
 
@@ -8,22 +12,28 @@ import pathlib
 import re
 import subprocess
 import sys
-from typing import Dict, Iterator, List, Mapping, Sequence
+from typing import Dict, List, Mapping, Sequence, Tuple
 
 import c_merge
 import step_mutants
 from authoring.c_edits import BadEdit, words
 from conclave.bugs import patch, planted
 from conclave.common.failure import GraderError
+from patch_drafts import Drafts, has_markers, with_markers
 from paths import ROOT
 from task_cuts import Tasks
 
+# A patched file must compile without these.
+WARNINGS = ["-Wall", "-Wextra", "-Wno-unused-parameter",
+            "-Wno-unused-variable", "-Wno-unused-function",
+            "-Wno-missing-field-initializers", "-Wshadow",
+            "-Wstrict-prototypes", "-Wmissing-prototypes", "-Wvla"]
 _DIFF = re.compile(r"^(?:diff --git |--- )", re.MULTILINE)
 _GIT_LINES = re.compile(r"^(?:diff --git |index ).*\n", re.MULTILINE)
 _RULE = r".*\n(?: .*\n)*"  # an indented line continues a rule
 
 
-def _git(root: pathlib.Path, *args: str) -> str:
+def git(root: pathlib.Path, *args: str) -> str:
     done = subprocess.run(["git", *args], cwd=root, capture_output=True,
                           encoding="utf-8")
     if done.returncode:
@@ -33,10 +43,10 @@ def _git(root: pathlib.Path, *args: str) -> str:
 
 def versions_at(root: pathlib.Path, base: str) -> Dict[str, str]:
     """The former text of each file of the solution that was edited."""
-    paths = _git(root, "diff", "--name-only", "--relative", "--no-renames",
-                 "--diff-filter=M", base, "--",
-                 ":(glob)solution/[0-9]*/*.c").split()
-    return {path: _git(root, "show", f"{base}:./{path}") for path in paths}
+    paths = git(root, "diff", "--name-only", "--relative", "--no-renames",
+                "--diff-filter=M", base, "--",
+                ":(glob)solution/[0-9]*/*.c").split()
+    return {path: git(root, "show", f"{base}:./{path}") for path in paths}
 
 
 def _diff(path: str, old: str, new: str) -> str:
@@ -60,6 +70,7 @@ class Refresh:
                        for path, text in old.items()}
         self._new_code = {path for path, text in old.items()
                           if words(text) != words(self._read(path))}
+        self._drafts = Drafts(root)
         self.changed: List[pathlib.Path] = []
         self.decisions: List[str] = []
 
@@ -81,6 +92,7 @@ class Refresh:
                     self._refresh_patch(path)
                 except (patch.PatchError, OSError) as error:
                     self._decide(path, error)
+        self._drafts.remember(self._old)
         for folder in sorted({path.split("/")[1] for path in self._new_code}):
             self._rename_in_lab(folder)
             self._check_rules(self._root / "solution" / folder)
@@ -92,16 +104,42 @@ class Refresh:
             return
         head, diff = text[:start.start()], text[start.start():]
         changes = patch.parse(_GIT_LINES.sub("", diff))
-        results = {one.path: self._merged(one) for one in changes}
+        results, faults = {}, []
+        for change in changes:
+            results[change.path], fault = self._adapted(path, change)
+            if fault:
+                draft = self._drafts.path(path.stem, change.path)
+                faults.append(f"{fault}; edit {draft}")
+        if faults:
+            for name, result in results.items():
+                self._drafts.write(path.stem, name, result)
+            raise patch.PatchError("; ".join(faults))
         if not all(self._gives(one, results[one.path]) for one in changes):
             diff = "".join(_diff(name, self._read(name), result)
                            for name, result in results.items())
         folder = path.parent.name
         self._write(path, self._with_names(head, folder, "At step: ") + diff)
-        if self._new_code & results.keys() and \
-                not path.with_suffix("").is_dir():
-            for error in self._compiler_errors(results):
-                self._decide(path, f"it no longer compiles: {error}")
+        self._drafts.remove(path.stem)
+
+    def _adapted(self, path: pathlib.Path, change: patch.FileChange
+                 ) -> Tuple[str, str]:
+        """The patched file, and what is wrong with it. Raises PatchError."""
+        draft = self._drafts.read(path.stem, change.path)
+        try:
+            result, fault = self._merged(change)
+        except patch.PatchError as error:
+            if draft is None:
+                raise
+            result, fault = draft, str(error)
+        if not fault and (draft or change.path in self._new_code):
+            fault = self._compiler_error(path, change.path, result)
+        if not fault or draft is None:
+            return result, fault
+        if has_markers(draft):
+            return draft, "conflict markers remain"
+        if words(draft) == words(self._read(change.path)):
+            return draft, "the patch's change is missing"
+        return draft, self._compiler_error(path, change.path, draft)
 
     def _gives(self, change: patch.FileChange, result: str) -> bool:
         try:
@@ -109,42 +147,54 @@ class Refresh:
         except patch.PatchError:
             return False
 
-    def _merged(self, change: patch.FileChange) -> str:
-        """The edited file with the patch's change. Raises PatchError."""
+    def _merged(self, change: patch.FileChange) -> Tuple[str, str]:
+        """The edited file with the patch's change, and the conflict, if there
+        is one. Raises PatchError."""
         new = self._read(change.path)
-        try:
-            result = change.apply(new)
-        except patch.PatchError as error:
-            if change.path not in self._old:
-                raise patch.PatchError(f"{error}; if the edit is committed, "
-                                       "name an earlier commit as BASE")
-        else:
+        old, patched = self._fitting_version(change)
+        if old == new:
             names = self._names.get(change.path)
-            return c_merge.renamed_code(result, names) if names else result
-        old = self._old[change.path]
+            if names:
+                patched = c_merge.renamed_code(patched, names)
+            return patched, ""
         try:
-            result = c_merge.merge(old, new, change.apply(old))
+            result = c_merge.merge(old, new, patched)
         except c_merge.Conflict:
-            raise patch.PatchError("the patch and the edit change the same "
-                                   f"code in {change.path}") from None
+            return with_markers(old, new, patched), "it conflicts with the edit"
         if result == new:
             raise patch.PatchError(f"{change.path} now has the patch's change")
-        return result
+        return result, ""
 
-    def _compiler_errors(self, files: Mapping[str, str]) -> Iterator[str]:
-        includes = [f"-I{path}" for pattern in (
+    def _fitting_version(self, change: patch.FileChange) -> Tuple[str, str]:
+        """A version of the file that the patch fits, without and with the
+        patch. Raises PatchError."""
+        errors = []
+        for text in (self._read(change.path), self._old.get(change.path),
+                     self._drafts.previous(change.path)):
+            try:
+                if text is not None:
+                    return text, change.apply(text)
+            except patch.PatchError as error:
+                errors.append(error)
+        raise patch.PatchError(f"{errors[0]}; if the edit is committed, name "
+                               "an earlier commit as BASE")
+
+    def _compiler_error(self, path: pathlib.Path, name: str, text: str) -> str:
+        if path.with_suffix("").is_dir():  # The variant has its own headers.
+            return ""
+        includes = [f"-I{directory}" for pattern in (
             "labs/*/", "handout/*/", "handout/apps/*/")
-            for path in sorted(self._root.glob(pattern))]
-        for name, text in files.items():
-            done = subprocess.run(
-                ["cc", "-fsyntax-only", "-std=gnu11", "-xc", "-",
-                 "-Werror=implicit-function-declaration",
-                 f"-I{self._root}/labs/{name.split('/')[1]}", *includes],
-                input=text, capture_output=True, encoding="utf-8")
-            if done.returncode:
-                lines = done.stderr.splitlines()
-                yield next((one for one in lines if "error" in one),
-                           lines[0]).replace("<stdin>", name)
+            for directory in sorted(self._root.glob(pattern))]
+        done = subprocess.run(
+            ["cc", "-fsyntax-only", "-std=gnu11", "-xc", "-",
+             "-Werror", *WARNINGS,
+             f"-I{self._root}/labs/{name.split('/')[1]}", *includes],
+            input=text, capture_output=True, encoding="utf-8")
+        if not done.returncode:
+            return ""
+        lines = done.stderr.splitlines()
+        error = next((line for line in lines if "error" in line), lines[0])
+        return f"it no longer compiles ({error.replace('<stdin>:', 'line ')})"
 
     def _with_names(self, text: str, folder: str, prefix: str) -> str:
         """Renames within each rule that matches `prefix` and then a file."""
