@@ -71,7 +71,7 @@ def python_needs(name: str = "") -> Needs:
     """By import between the packages and modules directly in grader/NAME. What
     is imported for type hints alone does not count."""
     top = ROOT / "grader" / name
-    prefix = (name,) if name else ()
+    prefix = pathlib.PurePath(name).parts
     needs: Needs = {}
     for path in top.rglob("*.py"):
         if "selftest" in path.parts or path == top / "__init__.py":
@@ -136,13 +136,18 @@ class Structure(unittest.TestCase):
                                     discover.stages_of(ROOT / "labs", lab))
 
     def test_packages_of_the_grader_need_each_other_in_one_direction(self):
-        for name in "", "conclave", "classroom":
+        for name in "", "conclave", "conclave/course", "classroom":
             with self.subTest(f"grader/{name}"):
                 needs = python_needs(name)
                 if not name:  # The test of students' packages has this exception.
                     needs["conclave"].pop("classroom")
                 self.assertGreater(len(needs), 6)
                 self.assertEqual(circles(needs), [])
+
+    def test_results_are_worded_without_loading_labs(self):
+        needs = python_needs("conclave/course")
+        needs["discover"]["results"] = "discover.py"  # Any path back is now a circle.
+        self.assertEqual(circles(needs), [])
 
     def test_classroom_packages_import_only_earlier_ones(self):
         order = ("common results intake roster grading marks reports "
