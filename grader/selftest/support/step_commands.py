@@ -60,9 +60,11 @@ class Commands:
         self._options = options
         self._cuts = Tasks(ROOT / "solution" / folder)
         labels = self._cuts.labels
-        ends = options.steps.split("..")
+        ends = [tasks.label_of(self._cuts.lab, word.rpartition("/")[2])
+                for word in options.steps.split("..")]
         for label in set(ends) - {"", *labels}:
-            raise BadEdit(f"there is no step {label}; use {' '.join(labels)}")
+            known = " ".join(step.word for step in self._cuts.tasks)
+            raise BadEdit(f"there is no step {label}; use {known}")
         self._steps = self._cuts.tasks[
             labels.index(ends[0] or labels[0]):
             labels.index(ends[-1] or labels[-1]) + 1]
@@ -262,7 +264,7 @@ def main(args: Optional[Sequence[str]] = None) -> int:
     add("command", choices=[one for one in vars(Commands) if one[0] != "_"])
     add("lab", metavar="LAB", help="such as 3 or replication")
     add("steps", metavar="STEPS", nargs="?", default="",
-        help="such as 7a or 5a..7b (default: all)")
+        help="such as count-votes, 7a or 5a..7b (default: all)")
     add("directory", metavar="DIR", nargs="?", type=pathlib.Path)
     add("--earlier", action="store_true",
         help="walk: also run the earlier checks after each step")
