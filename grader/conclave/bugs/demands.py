@@ -183,6 +183,15 @@ def table(demands: Sequence[Demand]) -> str:
     return "\n".join(lines) + "\n"
 
 
+def _file_of(root: pathlib.Path, stray: str) -> str:
+    """The files that have a quotation which guarded() did not find."""
+    name, _, words = stray.partition(": ")
+    paths = [*root.glob(f"solution/bugs/**/{name}.patch"),
+             *root.glob(f"solution/bugs/**/{name}"), *root.glob("solution/*/mistakes")]
+    return ", ".join(str(path.relative_to(root)) for path in paths
+                     if words in " ".join(path.read_text().replace("\n#", " ").split()))
+
+
 def main(root: pathlib.Path) -> int:
     """Writes the table; the exit status."""
     if not (root / "solution" / "bugs").is_dir():
@@ -198,10 +207,12 @@ def main(root: pathlib.Path) -> int:
     print(f"{path} has {len(demands)} sentences, of which "
           f"{sum(one.is_limit for one in demands)} are limits")
     for words in strays:
-        print(f"quotation not found: {words}")
+        print(f"{_file_of(root, words)}: quotation not found: {words}")
     for one in demands:
         if not one.bugs and not one.why_not:
-            print(f"no seeded bug for: {one.path}: {one.text}")
+            lab = pathlib.Path(one.path).parts[1:-1]
+            print(f"no seeded bug for: {one.path}: {one.text}\n  Quote it in a bug's line "
+                  f"'Against', or in {pathlib.Path('solution/bugs', *lab, UNGUARDED)}.")
     return int(bool(strays) or any(not one.bugs and not one.why_not
                                    for one in demands))
 
