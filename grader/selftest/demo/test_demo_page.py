@@ -16,7 +16,7 @@ import urllib.parse
 
 import access
 from browser import Browser
-from conclave.demo.web import Web, is_loopback
+from conclave.demo.web import _REFUSAL, Web, is_loopback
 from demo_driver import LIMIT_S, Demo
 
 SLOW = 13
@@ -55,7 +55,7 @@ class Door(unittest.TestCase):
         return answer.status, answer.read().decode()
 
     def refused(self, *words, **more):
-        self.assertEqual(self.ask(*words, **more), (403, "Forbidden\n"))
+        self.assertEqual(self.ask(*words, **more), (403, _REFUSAL))
         self.assertEqual(self.typed, [])
 
     def test_its_own_page_sees_and_types(self):
@@ -73,7 +73,7 @@ class Door(unittest.TestCase):
 
     def test_another_page_presses_no_button(self):
         for origin in ("http://evil.example", "null", self.own + "1",
-                       self.own.replace("http:", "https:")):
+                       self.own.replace("http:", "https:") + "1"):
             with self.subTest(origin=origin):
                 self.refused("POST", self.path + "line", "kill 1",
                              Origin=origin)

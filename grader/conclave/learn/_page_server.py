@@ -1,0 +1,46 @@
+"""Opens a page in a browser that cannot read this machine's files."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import contextlib
+import functools
+import pathlib
+import threading
+import time
+
+from ..common import browser
+from ..demo.web import Web
+
+
+@functools.lru_cache(maxsize=None)
+def address_of(page: pathlib.Path) -> str:
+    """Serves a page until this process ends. Each page has its own port and
+    token, so no request names a file."""
+    loop = asyncio.new_event_loop()
+    address = loop.run_until_complete(Web(lambda: _read(page), None).open(0))
+    threading.Thread(target=loop.run_forever, daemon=True).start()
+    return browser._forwarded(address)
+
+
+def _read(page: pathlib.Path) -> str:
+    try:
+        return page.read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return "This page was removed. Run the test again to get a new one."
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="grader/open", description=__doc__)
+    parser.add_argument("page", type=pathlib.Path, help="such as a timeline")
+    page = parser.parse_args().page
+    if page.suffix != ".html" or not page.is_file():
+        parser.error(f"there is no HTML file {page}")
+    address = address_of(page)
+    with contextlib.suppress(KeyboardInterrupt):
+        print(f"The page is at {address}\nPress Ctrl-C to stop.", flush=True)
+        browser.open_page(address)
+        while True:
+            time.sleep(1)
+    return 0
