@@ -78,8 +78,19 @@ def lay_over(kit: pathlib.Path, into: pathlib.Path, may_check: bool = True
             for sentence in update.told:
                 print(f"- {sentence}", flush=True)
             raise
+    _refresh_editor(into)
     for line in itertools.chain(news.lines(), news.setbacks(may_check)):
         print(line, flush=True)
+
+
+def _refresh_editor(into: pathlib.Path) -> None:
+    """Lets the new kit replace the files that the old one wrote for clangd."""
+    with contextlib.suppress(OSError):
+        (into / "compile_commands.json").unlink()
+        code = ("from conclave.command import clangd; import pathlib; "
+                "clangd.refresh(pathlib.Path.cwd().parent)")
+        subprocess.run([sys.executable, "-EBc", code], cwd=into / "grader",
+                       stderr=subprocess.DEVNULL)
 
 
 @contextlib.contextmanager

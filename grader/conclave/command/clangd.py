@@ -1,29 +1,49 @@
-"""Keeps compile_commands.json current, so that clangd finds the headers."""
+"""Keeps clangd's files current, so that it finds headers and definitions."""
 
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
+import re
 import subprocess
 
-from basics import lab_names
+from basics import atomic, lab_names, sources
+
+from ..course import kit
+from ..submissions import begun
 
 _NAME = "compile_commands.json"
+_SKIP = ("# Generated: Go to Definition skips labs that you have not started.\n"
+         "Index:\n  Background: Skip\nIf:\n  PathMatch: ")
 
 
 def refresh(root: pathlib.Path) -> None:
-    """Writes the file if it is missing or stale. Failures are ignored, because
-    grading does not need it."""
+    """Writes the files that are missing or stale. Failures are ignored, because
+    grading does not need them."""
+    if (root / kit.ORIGINALS).is_file():  # It is a student's copy.
+        with contextlib.suppress(OSError):
+            _hide_stubs(root)
     if _is_current(root) or not os.access(root, os.W_OK):
         return
     env = {name: value for name, value in os.environ.items()
            if not name.startswith(("MAKE", "MFLAGS"))}
-    try:
+    with contextlib.suppress(OSError):
         subprocess.run(["make", "-s", _NAME], cwd=root, env=env,
                        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                        stderr=subprocess.DEVNULL)
-    except OSError:
-        pass
+
+
+def _hide_stubs(root: pathlib.Path) -> None:
+    """Writes labs/.clangd, so that a student can have one at the top."""
+    labs, config = root / "labs", root / "labs/.clangd"
+    stubs = [lab for lab in lab_names.folders_in(labs)
+             if not begun.is_started(root, lab, sources.read(labs / lab))]
+    old = config.read_text(errors="replace") if config.exists() else _SKIP
+    new = f"{_SKIP}({'|'.join(stubs)})/.*\n"
+    is_generated = re.fullmatch(rf"{re.escape(_SKIP)}.*\n?", old)
+    if is_generated and old != new:
+        atomic.replace_file(config, new)
 
 
 def _is_current(root: pathlib.Path) -> bool:
