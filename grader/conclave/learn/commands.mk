@@ -4,7 +4,7 @@
 first_task = $(if $(findstring /,$(TASK)),$(TASK),$(asked)$(addprefix /,$(TASK)))
 
 .PHONY: learn
-learn: $(BUILD)/needs ## do the tasks one by one, with a check on each save: LAB=kv, TASK=kv/get-key, GUIDANCE=guided
+learn: $(BUILD)/needs ## do the steps one by one, with a check on each save: LAB=kv, TASK=kv/get-key, GUIDANCE=guided
 	$(now)MAKEFLAGS= $(if $(TIMEOUTS),TIMEOUTS=$(call q,$(TIMEOUTS))) \
 	    exec python3 grader/learn $(if $(first_task),$(call q,$(first_task))) \
 	    $(if $(SUBMISSION),--submission $(call q,$(SUBMISSION))) \
