@@ -18,11 +18,20 @@ Place = Tuple[str, int, str]  # a file, a line and a function
 _MAX_BYTES = 1 << 22  # of a file that is read
 
 
+def _with_blocks_closed(text: str) -> str:
+    """A half-typed block would hide its function and all that follow. This
+    closes it at the next brace in the first column, and moves no line."""
+    code = c_source.code_of(text) if text.count("{") > text.count("}") else ""
+    missing = code.count("{") - code.count("}")
+    return text.replace("\n}", "\n}" + "}" * missing)
+
+
 @functools.lru_cache(maxsize=64)
 def _functions_in(text: str, headers: Tuple[Tuple[str, str], ...]
                   ) -> Mapping[str, c_source.Function]:
     by_name = dict(headers)
-    return c_source.functions_in(text, lambda name: by_name.get(name, ""))
+    return c_source.functions_in(_with_blocks_closed(text),
+                                 lambda name: by_name.get(name, ""))
 
 
 def _read(path: pathlib.Path) -> str:

@@ -16,13 +16,17 @@ _STYLES = {REGRESSION: BOLD, HEADING: RED, REMARK: PLAIN, NEW_WARNING: YELLOW,
            WARNINGS: YELLOW}
 _GAP = "…"  # precedes an event if the one before it is not shown
 _HANGING = 4
+_LOW_ROWS = 11  # the most that an editor's panel leaves for a report
 
 
 def fit(parts: Sequence[Part], width: int, height: int) -> List[Line]:
     """The result exceeds `height` rows only if the verdict alone does."""
     shown = _layout.fit(parts, height,
                         lambda field, count: _lines(field, count, width))
-    return [line for lines in shown.values() for line in lines]
+    labels = list(shown)
+    if height <= _LOW_ROWS:
+        labels.sort(key=lambda label: label not in ("expected", "actual"))
+    return [line for label in labels for line in shown[label]]
 
 
 def _lines(parts: Sequence[Part], count: int, width: int) -> List[Line]:

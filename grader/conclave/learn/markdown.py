@@ -26,7 +26,9 @@ def render(text: str, page: str, width: int) -> List[str]:
     lines: List[str] = []
     for block in _BLOCK.finditer(text + "\n"):
         if block["code"]:
-            lines += [f"    {line}" for line in block["code"].splitlines()]
+            code = block["code"].splitlines()
+            indent = " " * min(4, width - max(map(len, code)))
+            lines += [indent + line for line in code]
         elif block["table"]:
             lines += _table(_inline(block["table"], page), width)
         elif block["text"]:

@@ -32,10 +32,12 @@ def lines(session: Session, width: int) -> List[Line]:
     provided = list(_provided(progress, step))
     is_first = step in progress.steps and progress.position(step) == 1
     purpose = tasks.purpose(progress.root / readme) if is_first else ""
+    lesson = prose(task.lesson if skipped_lab_1 else "")
     prefaces = [prose(purpose), prose(_chapters(progress, step)),
-                prose(_opening(progress, step)),
-                prose(task.lesson if skipped_lab_1 else ""),
+                prose(_opening(progress, step)), lesson,
                 prose(f"{task.provided_text}\n\n{_OLDER}" if provided else "")]
+    if lesson:
+        prefaces.insert(0, [Line("Your task follows this lesson.", BOLD)])
     heading = [Line("Your task", BOLD)] if any(prefaces) else []
     recipe = prose(progress.recipe(step)) \
         if progress.level(step) == guidance.GUIDED else []

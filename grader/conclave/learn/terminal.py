@@ -24,7 +24,7 @@ _NAMES = {"\x1b[A": "up", "\x1bOA": "up", "k": "up",
           "\x1b[B": "down", "\x1bOB": "down", "j": "down",
           "\x1b[5~": "page up", "\x1b[6~": "page down", " ": "page down",
           "\n": "enter", "\r": "enter", "\x1b": "escape",
-          "\x03": "quit", "\x04": "quit"}
+          "\t": "Tab", "\x03": "quit", "\x04": "quit"}
 
 
 def is_available() -> bool:

@@ -83,6 +83,8 @@ class Learn(unittest.TestCase):
         screen.wait_for("Step 3 of", "Your turn", "[##>", IDLE)
 
         self.work.solve(LAB, "2", begin_with("is_up_to_date", "oops;"))
+        screen.wait_for("error: ", "Tab:stay on report")
+        screen.press("\t")
         text = screen.wait_for("does not build", "[##>", IDLE)
         self.assertRegex(text, FILE + r":\d+:\d+: error: .*oops")
         self.assertNotIn("No longer", text)
