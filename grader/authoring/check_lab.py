@@ -17,11 +17,11 @@ from typing import Any, Dict, List, Sequence, Tuple
 from conclave.bugs import armed_faults, planted
 from conclave.command import names
 from conclave.common.failure import PASSED, GraderError
-from conclave.course import _test_names, discover, tasks
+from conclave.course import _test_names, discover, scoring, tasks
 from conclave.course.spec import SIM
 from skeleton import Skeletons
 
-from . import consistency
+from . import _blocking, consistency
 from .c_edits import BadEdit, Files
 from .partial import RULES, Partial
 
@@ -48,6 +48,9 @@ def check(root: pathlib.Path, name: str, options: Sequence[str]) -> bool:
                 print("FAILED\n" + textwrap.indent("\n".join(problems), "  "))
                 return False
             print(summary, flush=True)
+        for bug in filter(_blocking.is_slip, lab._patches):
+            if warning := lab.blocking(bug):
+                print(f"warning: {warning}", flush=True)
     untracked = _untracked(root, folder)
     if untracked:
         print("Packages contain only files that git tracks. Before make "
@@ -230,6 +233,28 @@ class _Lab:
         whole = armed_faults.whole(self._root, self._course)
         return armed_faults.check(self._root, self._courses, [whole],
                                   seed=1, jobs=1)
+
+    def blocking(self, bug: planted.Planted) -> str:
+        """Grades a planted bug on the prerequisites. Returns a warning or ""."""
+        tests = self._course.tests
+        needed = {discover.test_id(self._course.lab, test): test.name
+                  for test in tests if _blocking.blocked_percent(tests, [test.name])}
+        if not needed:
+            return ""
+        try:
+            results = self._grade("--submission", str(self._scratch / bug.name),
+                                  "--world", SIM, accepted=[0, 1], only=list(needed))
+        except GraderError as error:
+            return f"cannot tell which tests {bug.name} blocks: {error}"
+        failed = [needed[result["name"]] for result in results
+                  if result["name"] in needed and scoring.outcome_of(result).has_failed]
+        percent = _blocking.blocked_percent(tests, failed)
+        if percent <= _blocking.MAX_PERCENT:
+            return ""
+        worst = max(failed, key=lambda name: _blocking.blocked_percent(tests, [name]))
+        return (f"the minor bug {bug.name} fails the prerequisite {worst}, and blocks "
+                f"{percent:.0f}% of the lab's points. Put that check in c.aside(), "
+                "or name the test in behind instead of needs.")
 
     def _planted(self, kind: type, directory: str, verb: str) -> _Outcome:
         chosen = [one.name for one in self._patches if isinstance(one, kind)]

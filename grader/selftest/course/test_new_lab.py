@@ -127,6 +127,19 @@ class NewLab(unittest.TestCase):
             finally:
                 path.write_text(text)
 
+    def test_a_minor_bug_that_blocks_a_test_is_only_a_warning(self):
+        bug = self.kit / "solution/bugs/50-bids/bids-keeps-last-bid.patch"
+        tests = self.kit / "labs/50-bids/tests.py"
+        for path in bug, tests:
+            self.addCleanup(path.write_text, path.read_text())
+        bug.write_text("Harm: minor\n" + bug.read_text())
+        check = "make", "-s", "check-lab", "LAB=bids", "ARGS=--world sim"
+        self.assertIn("warning: the minor bug bids-keeps-last-bid fails the prerequisite "
+                      "keeps_highest, and blocks 60% of", self.run_it(*check))
+        tests.write_text(tests.read_text().replace(
+            "await check_highest(c, 1, 8)", "with c.aside(): await check_highest(c, 1, 8)"))
+        self.assertNotIn("warning", self.run_it(*check))
+
     def test_the_manuals_state_machine_survives_a_power_failure(self):
         page = (ROOT / "docs/writing-labs.md").read_text()
         section = page.partition("### Your own state machine")[2].replace("auction", "bids")
