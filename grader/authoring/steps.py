@@ -10,13 +10,13 @@ import pathlib
 import re
 from typing import Iterator, List, Tuple
 
+from basics import _step_names
 from basics.lab_names import name_of
 from conclave.common.tracebacks import place
 from conclave.course import hints_format, tasks
 
 _BOLD_TASK = re.compile(r"^\*\*Task \d", re.MULTILINE)
 _NAMES_STEP = re.compile(r"(?i)#+ *(?:optional )?(?:step|task)\b *(?:\d|:)")
-_HAS_LABEL = re.compile(rf"(?:#|\*\*Step|Step ).*\([\w-]+/{tasks._WORD}\)\W*")
 _RECIPE = re.compile(r"(?i)(?:#+ *recipes?\b.*|\*\*recipe\W*|recipe:? *)")
 
 
@@ -27,12 +27,15 @@ def problems(directory: pathlib.Path) -> List[str]:
     is_older = not has_headings and bool(
         _BOLD_TASK.search(text) or not (directory / tasks.TABLE).exists())
     lab = name_of(directory.name)
+    names = _step_names.declared(directory).values()
+    words = "|".join([tasks.LABEL, *(re.escape(name) for name in names)])
+    has_label = re.compile(rf"(?:#|\*\*Step|Step ).*\([\w-]+/({words})\)\W*")
     malformed = [
         f"{where}: write this heading as '### Step 1 of 2: Title ({lab}/1)' "
         f"or '### Optional step: Title ({lab}/1)'"
         for where, line in _lines(readme)
         if not tasks._HEADING.match(line) and not is_older
-        and (_HAS_LABEL.fullmatch(line) or _NAMES_STEP.match(line))]
+        and (has_label.fullmatch(line) or _NAMES_STEP.match(line))]
     if malformed or not has_headings:
         return malformed or list(_help(directory / tasks.HINTS))
     return [*_headings(directory, text), *_help(directory / tasks.HINTS), *(
@@ -83,14 +86,15 @@ def _help(path: pathlib.Path) -> Iterator[str]:
         is_recipe = _RECIPE.fullmatch(line)
         if not is_recipe and (line.startswith("## ")
                               or _NAMES_STEP.match(line)):
+            label = _step_names.label(path.parent, line.split()[-1])
             if empty_recipe:
                 yield f"{empty_recipe}: this recipe has no text"
             if where and not re.fullmatch(rf"## Task {tasks._WORD}", line):
                 yield (f"{where}: write this heading as '## Task LABEL', such "
                        "as '## Task 2a'")
-            elif line in seen:
+            elif label in seen:
                 yield f"{where}: this task already has a section"
-            seen.append(line)
+            seen.append(label)
             state, empty_recipe = "task", ""
         elif is_recipe:
             if state in ("preamble", "recipe"):
