@@ -7,6 +7,7 @@ import pathlib
 import sys
 import tempfile
 
+from basics import lab_names, strays
 from conclave.playground import puzzles, tours
 from conclave.playground.runner import Runner
 
@@ -14,10 +15,14 @@ from . import blocks
 
 
 def main() -> int:
+    hidden = [lab_names.name_of(folder) for folder in strays._yielding()
+              if strays._hidden_by(f"{blocks.ROOT}/labs", folder)]
+    names = [name for name, tour in tours.TOURS.items()
+             if tour.lab not in hidden]
     with tempfile.TemporaryDirectory(prefix="cv-tours-") as scratch:
         runner = Runner(blocks.ROOT, blocks.ROOT / "solution",
                         pathlib.Path(scratch))
-        for path, text in {**tours.generated(runner),
+        for path, text in {**tours.generated(runner, *names),
                            **puzzles.generated(runner)}.items():
             path.write_text(text, encoding="utf-8")
     try:

@@ -18,6 +18,7 @@ from conclave.course import _kit_account, discover, releases
 from conclave.observed import frames
 from conclave.submissions import begun
 from full_run import IS_FULL
+from manual import __main__ as make_docs
 from manual import blocks
 from packing import files
 from paths import ROOT
@@ -79,6 +80,28 @@ class OwnLabs(InDirectory):
                                "own" if name == folder else ""):
             package = files.package(ROOT, courses, last=1, is_local=True)
         self.assertEqual([name for name in package if folder in name], [])
+
+    def test_make_docs_leaves_a_hidden_lab_alone(self):
+        page = "## Part A: Rumors (99 points)\n"
+        self.write("README.md")
+        self.write("labs/13-gossip/README.md", page)
+        with mock.patch.object(blocks, "ROOT", self.top), \
+                mock.patch.object(make_docs, "Runner"), \
+                mock.patch.object(make_docs, "puzzles"), \
+                mock.patch.object(make_docs.tours, "generated") as tours:
+            self.assertEqual(len(blocks.stale_pages()), 1)
+            self.write("labs/50-gossip/lab.mk", "gossip.below := rpc\n")
+            self.assertEqual(make_docs.main(), 0)
+        self.assertEqual((self.top / "labs/13-gossip/README.md").read_text(),
+                         page)
+        self.assertEqual(make_docs.tours.TOURS.keys() - tours.call_args.args,
+                         {"gossip"})
+
+    def test_make_docs_names_the_page_that_lacks_a_row(self):
+        self.write("README.md", "<!-- generated: statuses -->\n<!-- end -->")
+        with mock.patch.object(blocks, "ROOT", self.top), \
+                self.assertRaisesRegex(blocks.Undocumented, "^README.md: add"):
+            blocks.stale_pages()
 
     def test_a_course_keeps_its_method_whichever_lab_loads_first(self):
         ours, theirs = Message(900, "Kit"), Message(900, "Bid")
