@@ -28,6 +28,7 @@ from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
 from conclave.common import surroundings
+from conclave.course import _documents, course_file
 from conclave.course.results import replace_file
 from conclave.processes import reaper
 
@@ -35,8 +36,8 @@ from adapters import common
 from adapters.convert import FORMS, BadResult, load
 from .common.trouble import Trouble
 from .grading import retries
+from .intake import _written_work
 from .intake.entries import entry_of
-from .intake.unpack import unpack
 from .intake.written import gather
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -115,6 +116,16 @@ class _Time:
         return self._began + self.whole_s - self.kept_s - time.monotonic()
 
 
+def _wanted(settings: Settings, root: pathlib.Path) -> _written_work.Wanted:
+    try:
+        plan = course_file.find(root)
+    except course_file.BadCourse:  # The grader reports it.
+        plan = course_file.CourseFile()
+    labs = list(settings.labs or settings.points)
+    return _written_work.Wanted(settings.folders, labs, root,
+                                {lab: _documents.patterns(plan, lab) for lab in labs})
+
+
 def run(submitted: pathlib.Path, settings: Settings,
         root: pathlib.Path = ROOT,
         log: Callable[[str], None] = lambda _: None) -> common.Result:
@@ -125,13 +136,14 @@ def run(submitted: pathlib.Path, settings: Settings,
         copy = pathlib.Path(folder) / "submission"
         path = pathlib.Path(folder) / "result.json"
         try:
-            findings = unpack(entry_of(_handed_in(submitted)), copy)
+            work = _written_work.unpack(entry_of(_handed_in(submitted)), copy,
+                                        _wanted(settings, root))
             top, notes = gather(copy, settings.folders, settings.labs, root)
         except Trouble as error:
             return common.trouble(f"This submission cannot be graded: {error}",
                                   settings.points)
         root = _writable(root, pathlib.Path(folder) / "kit")
-        findings += close(root)
+        findings = work.findings + close(root)
         said = _grade(_command(top, path, settings.labs, settings, root), root,
                       limit)
         log(said)
@@ -148,7 +160,7 @@ def run(submitted: pathlib.Path, settings: Settings,
                 top, path, (labs, names), settings, root, limit)))
     result["findings"] = [*findings, *result.get("findings", ()),
                           *retries.to_look_at(result)]
-    result["notes"] = [*settings.left_out(), *notes,
+    result["notes"] = [*settings.left_out(), *notes, *work.notes,
                        *result.get("notes", ())]
     return {**result, "points": settings.points}
 

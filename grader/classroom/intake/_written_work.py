@@ -3,6 +3,7 @@
     1-rpc.md           answers.md, unless it is blank
     1-rpc.hours        what the student wrote about the hours spent
     1-rpc/DESIGN.md    the documents that the course file names
+    1-rpc/answers.pdf  PDF and Word files that may have the answers
 """
 
 from __future__ import annotations
@@ -37,11 +38,14 @@ class WrittenWork(NamedTuple):
     files: Dict[str, bytes]  # by the names above
     notes: List[str]
     findings: List[str]      # of unpacking
+    guessed: List[str]       # the files that may not be written work at all
 
     def graded_texts(self) -> Dict[str, bytes]:
         """What decides whether two uploads have the same written work."""
         texts = {}
         for name, content in self.files.items():
+            if name in self.guessed:
+                continue
             if "/" in name:
                 texts[name] = content
             elif not name.endswith(HOURS):
@@ -62,15 +66,14 @@ def unpack(entry: Entry, folder: pathlib.Path, wanted: Wanted) -> WrittenWork:
     unpacked = _unpacked(entry, folder)
     texts, notes = answers._find(folder, wanted.stages, wanted.labs,
                                  wanted.kit)
-    work = WrittenWork({}, notes, unpacked.findings)
+    work = WrittenWork({}, notes, unpacked.findings, [])
     for stage, text in texts.items():
         if not answers.is_blank(text, stage, wanted.kit):
             work.files[f"{stage}.md"] = text
         _, hours = _hours_spent.split(text.decode("utf-8", "replace"))
         if hours:
             work.files[stage + HOURS] = hours.encode()
-    if any(wanted.documents.values()):
-        _add_documents(work, folder, wanted, unpacked.truncated)
+    _add_documents(work, folder, wanted, unpacked.truncated)
     return work
 
 
@@ -79,7 +82,8 @@ def _add_documents(work: WrittenWork, folder: pathlib.Path, wanted: Wanted,
     kit = Kit(wanted.kit, wanted.stages)
     asked = [stage for stage in wanted.stages if name_of(stage) in wanted.labs]
     paths = [path.relative_to(folder) for path in folder.rglob("*")
-             if path.is_file() and path not in truncated]
+             if path.is_file()]
+    has_code = any(path.suffix == ".c" for path in paths)
     counts = dict.fromkeys(asked, 0)
     for path in sorted(paths, key=lambda path: (
             is_backup(path.parts), len(path.parts), path)):
@@ -88,7 +92,17 @@ def _add_documents(work: WrittenWork, folder: pathlib.Path, wanted: Wanted,
             stage = asked[0]
         name = stage in asked and _documents.name_of(
             path, wanted.documents.get(name_of(stage), ()))
-        if not name:
+        needs_answers = has_code and f"{stage}.md" not in work.files and \
+            stage in asked and not _is_of_kit(path, wanted.kit)
+        if not name and stage in ("", *asked) and \
+                _documents.may_have_answers(path, not needs_answers):
+            name = stage and folder / path not in truncated and path.name
+            fate = "was kept for the staff" if name else "was ignored"
+            work.notes.append(f"{printable(path.as_posix())} {fate}; written "
+                              f"answers belong in the lab's {answers.NAME}")
+            if not _documents.may_have_answers(path):
+                work.guessed.append(f"{stage}/{printable(path.name)}")
+        if not name or folder / path in truncated:
             continue
         name = f"{stage}/{printable(name)}"
         if not name.lower().endswith(_INERT):

@@ -96,7 +96,7 @@ def warnings(told: Class, is_publishing: bool) -> List[str]:
     most = _table_maximum(told)
     if most not in (None, points) and any(
             part.deadline.section.question_points is not None
-            for part in announced):
+            and part.deadline.questions for part in announced):
         found.append(notice(
             "question-maximum", "question_points announces {} points for "
             "written questions, but the column 'Questions' is out of {}, and "
@@ -133,8 +133,9 @@ def write_table(told: Class) -> int:
         manual.write_template(path, f"{_COLUMN} ({points}) [team]", told.rows,
                               told.comma)
         store.write_text(path.with_name(_INSTRUCTIONS), "\n".join([
-            *rubrics(told), f"Enter each student's total, out of {points}, in "
-            f"{path.name}. Enter 0 for missing answers.\n"]))
+            *rubrics(told), *_written_work.other_answers(told.rows),
+            f"Enter each student's total, out of {points}, in {path.name}. "
+            "Enter 0 for missing answers.\n"]))
     return points
 
 

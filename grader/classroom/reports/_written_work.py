@@ -9,7 +9,7 @@ from typing import Dict, List, NamedTuple, Sequence
 
 from basics.lab_names import name_of
 from conclave.common.failure import GraderError
-from conclave.course import _hours_spent
+from conclave.course import _documents, _hours_spent
 from conclave.course.course_file import BadCourse, CourseFile
 from conclave.course.itinerary import Itinerary
 from conclave.course.older_tests import BadKit
@@ -59,6 +59,16 @@ def by_submission(rows: Sequence[Graded]) -> Dict[str, pathlib.Path]:
             else:
                 found[f"{path.stem}/{row.source.name}.md"] = path
     return found
+
+
+def other_answers(rows: Sequence[Graded]) -> List[str]:
+    """A line on the PDF and Word files that may have answers, if any."""
+    files = by_submission(rows)
+    names = [f"{store.ANSWERS}/{name}" for name, path in files.items()
+             if _documents.may_have_answers(
+                 path, f"{name.rpartition('/')[0]}.md" in files)]
+    return ["Before you enter points, also look for answers in: "
+            + ", ".join(names)] if names else []
 
 
 def hours(rows: Sequence[Graded], plan: CourseFile) -> List[Hours]:

@@ -13,6 +13,7 @@ import re
 from typing import (AbstractSet, FrozenSet, Iterable, List, Mapping,
                     NamedTuple, Optional, Set, Tuple)
 
+from basics import _step_names
 from conclave.common import c_source
 
 from ..grading.grading import ROOT
@@ -43,14 +44,15 @@ class Match(NamedTuple):
         return (f"{self.found} of {self.total} sequences of {_LENGTH} tokens "
                 "are equal, ignoring names, layout and starter code")
 
-    def source(self) -> str:
+    def source(self, lab: str = "") -> str:
         kind, _, name = self.solution.partition("-")
         if kind == "variant":
             return f"the solution '{name}' in solution/right"
         if kind == "selftest":
             return f"the solution '{name}' in grader/selftest"
         if kind == "model":
-            return f"the kit's model answer after step {name}"
+            step = _step_names.shown(f"{lab}/{name}") if lab else name
+            return f"the kit's model answer after step {step}"
         return "the reference solution" + (f" of kit {name}" if name else "")
 
 

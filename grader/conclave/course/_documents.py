@@ -14,6 +14,7 @@ from .course_file import CourseFile
 
 MAX_BYTES = 8 << 20  # of one; class grading keeps no larger file
 MAX_COUNT = 20       # of one lab
+_OFFICE = (".pdf", ".docx", ".doc", ".odt", ".rtf")
 _OF_THE_KIT = ("readme.md", "hints.md", "unassigned.md", "tasks.ini", "lab.mk",
                "answers.md")
 
@@ -31,6 +32,13 @@ def patterns(plan: CourseFile, lab: str) -> Tuple[str, ...]:
 
 def is_of_the_kit(name: str) -> bool:
     return name.lower() in _OF_THE_KIT
+
+
+def may_have_answers(path: pathlib.PurePath, has_answers: bool = True) -> bool:
+    """Whether a PDF or Word file may replace answers.md. If that file has
+    answers, only a name such as answers.pdf suggests it."""
+    return path.suffix.lower() in _OFFICE and path.name[0] not in ".~" and (
+        "answer" in path.stem.lower() or not has_answers)
 
 
 def name_of(path: pathlib.PurePath, wanted: Sequence[str]) -> str:

@@ -63,6 +63,9 @@ def collect(root: pathlib.Path, labs: Sequence[str], started: Container[str]
              if path.name.lower().endswith(_ENDINGS) and path.is_file()
              and not sources.is_stray(path.name)]
     left_out = [name for name in names if name not in given]
+    packed.warnings.extend(
+        f"{name} was not packed. Write your answers in the lab's answers.md."
+        for name in left_out if _documents.may_have_answers(root / name))
     if left_out:
         packed.notes.append("Left out, because your course does not ask for "
                             f"them there: {_listed(left_out)}.")

@@ -53,6 +53,9 @@ def main() -> int:
             [lab.folder for lab in with_hunts])
         written.update(documents.files)
         said += unanswered + unchecked + documents.warnings
+        if not with_hunts and not unknown:
+            said.append(f"{folder} has only starter code. If your work is in another "
+                        "directory, run make submission there.")
         path = ROOT / build_word() / NAME
         _pack(submission, mine, path, written)
     except (BadSubmission, GraderError) as error:

@@ -79,6 +79,19 @@ class Driving(unittest.TestCase):
         (self.folder / "root" / drive.SECRET).write_text("x")
         self.assertIn("--official", self.drive()["words"])
 
+    def test_a_student_is_told_where_answers_belong(self):
+        (self.submitted / "answers.docx").write_text("Because.")
+        self.assertRegex(gradescope.results(look(self.drive()))["output"],
+                         "answers.docx .* belong in the lab's answers.md")
+        (self.folder / "root/labs/1-rpc").mkdir(parents=True)
+        (self.folder / "root/labs/1-rpc/lab.mk").touch()
+        course = self.folder / "course.ini"
+        for key, count in ("documents", 0), ("unknown", 1):
+            course.write_text(f"[lab rpc]\n{key} = *.docx\n")
+            with mock.patch.dict("os.environ", CONCLAVE_COURSE=str(course)):
+                notes = " ".join(self.drive()["notes"])
+            self.assertEqual(notes.count("answers.docx"), count)
+
     def test_what_was_found_before_time_ran_out_counts(self):
         with mock.patch.object(subprocess, "Popen", OutOfTime):
             result = self.drive("time.sleep(600)",

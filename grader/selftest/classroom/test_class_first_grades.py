@@ -156,6 +156,13 @@ class Questions(Course):
             self.assertEqual(said.count("warning: question_points"), count)
             self.assertEqual(self.finals(), ["14"])
 
+    def test_the_staff_may_ask_its_own_questions_at_an_early_deadline(self):
+        self.write("course.ini", "[course]\nquestion_points = 10\n"
+                                 "[lab rpc]\nthrough = rpc/1b\n")
+        self.write("m.csv", "id,Questions (10)\n101,7\n")
+        self.assertEqual(warnings(self.do("d --lab rpc --manual m.csv")), [])
+        self.assertEqual(self.finals(), ["17"])
+
     def test_the_report_and_a_file_say_how_the_rubrics_convert(self):
         self.put_file("d/alderann_101_7003_answers.md", "Because.")
         self.do("d --lab rpc")

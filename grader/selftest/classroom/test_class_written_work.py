@@ -1,6 +1,7 @@
 """Checks uploads without code, documents, the hours spent, and how warnings
 and unchanged uploads are handled."""
 
+import itertools
 import os
 import pathlib
 import re
@@ -20,7 +21,7 @@ from conclave.submissions import _packed_documents
 from intake_class import COURSE, IntakeClass
 from paths import ROOT
 
-SLOW = 15
+SLOW = 18
 FIND_COPIES = similarity.find
 TEMPLATE = (ROOT / "labs/1-rpc/answers.md").read_text()
 ANSWERED = TEMPLATE.replace("(Write your answer here.)", "Because.")
@@ -155,6 +156,87 @@ class Documents(Uploads):
              "labs/1-rpc/DESIGN.md is missing",
              "labs/1-rpc/figures/* is missing"])
         self.assertIn(": DESIGN.md, labs/1-rpc/notes.docx.", packed.notes[-1])
+
+
+class OtherFormats(Uploads):
+    def test_the_student_is_told_and_the_staff_finds_the_file(self):
+        self.write("course.ini", COURSE.replace("points = 0", "points = 6"))
+        for name in ("ann/Answers.PDF", "bob/1-rpc/writeup.docx",
+                     "cy/answers.md", "cy/raft.pdf", "cy/~$answers.docx",
+                     "cy/2-election/answers.pdf",
+                     "dee/answers.md", "dee/more answers.odt"):
+            self.code(f"d/{name.split('/')[0]}/1-rpc/a.c", 5)
+            self.put_file(f"d/{name}", "Because.")
+        self.put_file("d/cy/answers.doc", "x" * (9 << 20))
+        said = self.do("d --lab rpc", None)
+        for text in said, text_of("answers/about-points.txt"):
+            paths = re.search("for answers in: (.*)", text)[1].split(", ")
+            self.assertEqual([path.split("/")[2] for path in paths],
+                             ["ann", "bob", "dee"])
+            self.assertEqual(set(map(text_of, paths)), {"Because."})
+        self.assertIn(">writeup.docx</a>", text_of("index.html"))
+        self.assertIn("Answers.PDF was kept for the staff",
+                      text_of("students/ann/for-student/grade.txt"))
+        grade = text_of("students/cy/for-student/grade.txt")
+        self.assertIn("answers.doc was ignored", grade)
+        self.assertNotIn(".pdf", grade)
+
+    def test_only_a_file_that_is_named_answers_makes_an_upload_late(self):
+        for day, name, final in ((1, "notes.txt", "10"), (3, "raft.pdf", "10"),
+                                 (4, "answers.pdf", "7")):
+            start = f"d/L_ann_attempt_2026-10-0{day}-09-00-00_"
+            self.code(f"{start}a.c", 10)
+            self.write(start + name, "text")
+            self.do("d --lab rpc", None)
+            self.assertEqual(self.finals(), [final])
+
+
+class AddedGradebook(Uploads):
+    """Canvas spells the names differently, and so changes their order."""
+
+    NAMES = "Ann Zeder", "Ben Yew", "Cy Oak", "Dee Fir", "Eve Elm", "Flo Ash"
+    REPORT = "--report rpc-results"
+    CANVAS = "--canvas book.csv --column Lab"
+
+    def first_codes(self, options):
+        self.write("course.ini", COURSE.replace(
+            "[late]", "require_accept = on\nmissing = 0\n[late]"))
+        roster = "Name,SID,extension\n"
+        book = "Student,ID,SIS User ID,Section,Lab (5)\n"
+        for number, name in enumerate(self.NAMES):
+            first, last = name.split()
+            extension = "2099-01-01" if number > 3 else ""
+            roster += f"{name},100{number},{extension}\n"
+            if options or number < 2:
+                book += f'"{last}, {first}",7{number},100{number},A,\n'
+        self.write("r.csv", roster)
+        self.write("book.csv", book)
+        self.code("d/zederann_LATE_70_50_a.c", 10)
+        self.code("d/yewben_LATE_71_51_a.c", 10)
+        shutil.rmtree("rpc-results", ignore_errors=True)
+        said = self.do(f"d --lab rpc {options}", 1)
+        return " ".join(re.findall(r"--reviewed \w+", said))
+
+    def test_a_review_holds_whether_it_comes_before_or_with_it(self):
+        for roster, is_before in itertools.product(("--roster r.csv", ""),
+                                                   (True, False)):
+            with self.subTest(roster=roster, is_before=is_before):
+                codes = self.first_codes(roster)
+                self.assertTrue(codes)
+                if is_before:
+                    self.do(f"{self.REPORT} {codes}", None)
+                for options in "" if is_before else codes, "":
+                    self.assertNotIn("--reviewed", self.do(
+                        f"{self.REPORT} {self.CANVAS} {options}", None))
+                self.assertIn("--reviewed", self.do(
+                    f"{self.REPORT} --withdraw {codes[-6:]}", 1))
+
+    def test_a_further_absent_student_needs_a_new_review(self):
+        codes = self.first_codes("--roster r.csv")
+        with open("book.csv", "a") as book:
+            book.write('"Pine, Gus",79,1009,A,\n')
+        self.assertIn("3 of 5 students have no work",
+                      self.do(f"{self.REPORT} {self.CANVAS} {codes}", 1))
 
 
 class Hours(Uploads):

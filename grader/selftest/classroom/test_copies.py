@@ -53,6 +53,11 @@ class Copies(Results):
                     self.assertTrue(copies.find(stage.name, files),
                                     (stage.name, label))
 
+    def test_a_note_names_the_step_of_a_model_answer(self):
+        twin = similarity.Twin(("2-election/election.c",), ("ann",),
+                               match=copies.Match("model-5a", (), 9, 9))
+        self.assertIn("after step election/count-votes:", twin.sentence)
+
     def test_one_large_file_is_enough(self):
         code = (ROOT / "solution/5-kv/state.c").read_text()
         self.assertEqual(copies.find("5-kv", [code]).files, ("state.c",))

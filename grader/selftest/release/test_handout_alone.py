@@ -105,7 +105,7 @@ class Alone(unittest.TestCase):
         self.assertIn("1-rpc/warmup.h was replaced by the kit's own",
                       " ".join(notes))
         header.write_text(text)
-        self.run_it("make", "submission", cwd=kit)
+        self.assertNotRegex(self.run_it("make", "submission", cwd=kit)[1], r"only\s+starter")
         with tarfile.open(kit / "build" / "submission.tar.gz") as tar:
             names = tar.getnames()
         self.assertIn("1-rpc/rpc.c", names)
