@@ -10,7 +10,7 @@ from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from basics import strays
 from conclave.course import (discover, frozen_archives, kit, releases, safety,
-                             scoring, step_points)
+                             step_points)
 from conclave.course._kit_changes import Change
 from conclave.course.discover import Course
 from conclave.course.spec import STEP_POINTS_SINCE, kit_order
@@ -146,8 +146,8 @@ def safety_lines(courses: Sequence[Course]) -> List[str]:
         key = since, lab.safety_percent
         labs.setdefault(key, []).append(str(lab.number))
     return [f"Since kit {since}, in lab {', '.join(numbers)}: "
-            f"{scoring.SAFETY_RULE.format(percent)}. The course file's "
-            "safety_percent changes this."
+            f"{percent}% of the points earned is withheld from unsafe code. "
+            "The course file's safety_percent changes this."
             for (since, percent), numbers in labs.items()]
 
 

@@ -6,7 +6,8 @@ itself. Short lines
 say nothing alone: two people who close a scope write the same; three of them in
 a row do. Some of these pieces are the common idiom of both sides (a loop over
 the nodes of the configuration); each is listed in solution/shared-lines, where
-somebody has looked at it. Any other that the package holds is a leak. Only the
+somebody has looked at it. Any other that the package holds is a leak, except for
+a single line of code outside the pages and the starter code of its own lab. Only the
 files of a lab that the course chose to supply as source may hold that lab's lines.
 """
 
@@ -16,6 +17,7 @@ import pathlib
 import re
 from typing import Dict, Iterable, Iterator, List, Set, Tuple
 
+from basics.lab_names import name_of
 from conclave.course import course_file
 from conclave.submissions.reference import HANDED_OUT
 from skeleton import BAR, BEGIN, END
@@ -28,7 +30,9 @@ TELLING_ROW = 45         # and from which three lines in a row do
 ROW = 3
 SHORTEST = 5             # of a line in a row; braces are passed over
 SHARED = "shared-lines"  # under solution/
-_TEST = re.compile(r"^async def (\w+)|^def (\w+)", re.MULTILINE)
+_TEST = re.compile(r"^(?:async )?def (?!_)(\w+)", re.MULTILINE)
+_LAB_PAGE = re.compile(r"labs(/[^/]+/)[^/]+\.(md|c)")  # or its starter code
+_SIGNATURE = re.compile(r"(async )?def \w+\([^|]*:")  # _names_in() checks the name.
 _IMPORT = re.compile(r"(?:from|import) ")  # says nothing of what is tested
 _HEAD = re.compile(r"^(?:Bug|Name|Stage|Breaks|Caught by): ")
 
@@ -105,10 +109,14 @@ def _bug_lines(text: str) -> Iterator[str]:
 
 def hidden_names(solution: pathlib.Path) -> Set[str]:
     """The names of hidden tests: these tell what is tested."""
-    return {one or other
+    return {word for word, _ in _hidden_tests(solution)}
+
+
+def _hidden_tests(solution: pathlib.Path) -> Set[Tuple[str, str]]:
+    """Each name, with its lab's directory."""
+    return {(word, path.relative_to(solution).parts[1])
             for path in (solution / "hidden").rglob("tests*.py")
-            for one, other in _TEST.findall(path.read_text())
-            if not (one or other).startswith("_")}
+            for word in _TEST.findall(path.read_text())}
 
 
 def shared(solution: pathlib.Path) -> Set[str]:
@@ -146,21 +154,48 @@ def _is_supplied(files: Files, name: str, solution: pathlib.Path) -> bool:
 
 
 def search(files: Files, solution: pathlib.Path) -> List[str]:
-    """A sentence for each leak of a package."""
-    known = secrets(solution)
-    allowed = shared(solution)
-    checked = {name: entry for name, entry in files.items()
-               if not _is_supplied(files, name, solution)}
-    sentences = [f"{where} contains a line of {known[piece]}: {piece}"
-                 for piece, where in held(checked, known).items()
-                 if piece not in allowed]
-    for word in sorted(hidden_names(solution)):
+    """A sentence for each leak of a package, and for each possible one."""
+    return list(_matches(files, solution))
+
+
+def _matches(files: Files, solution: pathlib.Path) -> Dict[str, bool]:
+    """Maps a sentence on each match to whether it is more than a coincidence."""
+    return dict((*_lines_in(files, solution), *_names_in(files, solution)))
+
+
+def _lines_in(files: Files, solution: pathlib.Path) -> Iterator[Tuple[str, bool]]:
+    sources = {where: {piece for _, piece in pieces(lines)}
+               for where, lines in _secret_lines(solution)}
+    known = set().union(*sources.values()) - shared(solution)
+    for name in sorted(files):
+        lines = files[name].content.decode(errors="replace").splitlines()
+        found = {piece: number for number, piece in pieces(lines)
+                 if piece in known and not _SIGNATURE.fullmatch(piece)}
+        if not found or _is_supplied(files, name, solution):
+            continue
+        page = _LAB_PAGE.fullmatch(name)
+        for piece, number in found.items():
+            origins = [where for where in sources if piece in sources[where]]
+            is_row = piece != squeeze(lines[number - 1])
+            is_leak = is_row or any(
+                len(sources[where].intersection(found)) > 1 or where.endswith(".md")
+                or page and page[1] in where for where in origins)
+            yield f"{name}:{number} contains a line of {origins[0]}: {piece}", is_leak
+
+
+def _names_in(files: Files, solution: pathlib.Path) -> Iterator[Tuple[str, bool]]:
+    """A hidden test's name is a secret in its own lab, unless a public test has it too."""
+    for word, folder in sorted(_hidden_tests(solution)):
         # A pattern that begins with its literal text is found much faster.
         pattern = re.compile(rf"{word}(?<!\w{word})\b".encode())
-        sentences += [f"{name} names the hidden test {word}"
-                      for name in sorted(files)
-                      if pattern.search(files[name].content)]
-    return sentences
+        full_name = re.compile(rf"\b{re.escape(name_of(folder))}/{word}\b".encode())
+        users = [name for name in sorted(files) if pattern.search(files[name].content)]
+        namesakes = {name for name in users if f"def {word}(".encode() in files[name].content}
+        in_lab = [name for name in users
+                  if f"/{folder}/" in name or full_name.search(files[name].content)]
+        for name in in_lab if in_lab or namesakes else users:
+            yield (f"{name} names the hidden test {word}",
+                   name in in_lab and namesakes.isdisjoint(in_lab))
 
 
 def list_text(lines: Set[str]) -> str:

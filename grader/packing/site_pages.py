@@ -15,18 +15,17 @@ from typing import Callable, Dict, List
 
 from conclave.course import course_file, guidance, kit, tasks
 
+from ._links import LINK, target_of
 from .archive import Entry
 
 HOME = "README.md"
 _ANSWER_FORM = "answers.md"  # Its own title would suggest model answers.
-_FIRST_TOUR = "![A first election](docs/images/tour-first-election.svg)"
+# These pages of the manual are published only with the lab that they need.
+_NEEDS = {"docs/running.md": "5-kv", "docs/example.md": "2-election",
+          "docs/other-languages.md": "2-election"}
 _COPIED = (".svg", ".png", ".jpg", ".jpeg", ".gif", ".pdf", ".html", ".gz")
 _LANGUAGES = {".h": "c", ".c": "c", ".py": "python", ".js": "javascript",
               ".mk": "makefile", ".ini": "ini", ".sh": "bash"}
-# Code and escaped characters come first, because they may look like a link.
-_LINK = re.compile(
-    r"\\.|(?P<ticks>`+).*?(?P=ticks)|(?P<image>!?)\[(?P<text>"
-    r"(?:\\.|[^\[\]`\\]|`[^`]*`)*)\]\((?P<url>[^()\s]+)\)", re.DOTALL)
 _ESCAPED = re.compile(r"\\([^\w\s]|_)")
 _FIGURE = re.compile(r"docs/images/tour-([\w-]+)\.svg")
 _CHECK = re.compile(r"^Check:.*(?:\n.+)*", re.MULTILINE)
@@ -63,15 +62,19 @@ class Book:
         self._labs = re.findall(r"^\| \[.*?\]\((labs/[^/]+/README\.md)\)",
                                 self._read(HOME), re.MULTILINE)
         self._titles: Dict[str, str] = {}
+        self._omitted = ["docs/upgrading.md"] + [
+            page for page, lab in _NEEDS.items()
+            if not (package / "labs" / lab / HOME).exists()]
+        manual = [f"docs/{name}.md" for name in kit.PAGES]
         self._found = [HOME, *self._labs,
-                       *(f"docs/{name}.md" for name in kit.PAGES)]
+                       *(page for page in manual if page not in self._omitted)]
         self.sources: Dict[str, Entry] = {}
         for name in self._found:  # The list grows as links are followed.
             text = self._markdown(name)
             heading = re.search(r"^# (.+)", text, re.MULTILINE)
             self._titles[name] = heading[1] if heading else name
             self.sources[chapter(name)] = Entry(
-                _LINK.sub(lambda one: self._link(name, one), text).encode())
+                LINK.sub(lambda one: self._link(name, one), text).encode())
         self.title, *self.labs = (_ESCAPED.sub(r"\1", self._titles[name])
                                   for name in (HOME, *self._labs))
         self.sources["SUMMARY.md"] = Entry(self._summary().encode())
@@ -102,23 +105,28 @@ class Book:
 
     def _home(self, text: str) -> str:
         """The README. Its first screen has the download, the first commands
-        and a tour."""
+        and a tour of its labs, if they have one."""
         title, introduction, rest = text.split("\n\n", 2)
         unpack = (f"tar xf {self._download}\n"
                   f"cd {self._download.removesuffix('.tar.gz')}\n")
+        tours = _FIGURE.findall("".join(map(self._read, self._labs)))
+        offer = ""
+        if tours:
+            tour = "first-election" if "first-election" in tours else tours[0]
+            offer = (" Or first step through this tour:\n\n"
+                     f"![A first tour](docs/images/tour-{tour}.svg)")
         return "\n\n".join([
             title, introduction,
             f"**[Download the labs]({urllib.parse.quote(self._download)})**, "
-            "unpack them, and run `make learn` there. Or first step through "
-            "this tour:", _FIRST_TOUR, "## Getting started",
-            rest.replace("```\n", f"```\n{unpack}", 1)])
+            f"unpack them, and run `make learn` there.{offer}",
+            "## Getting started", rest.replace("```\n", f"```\n{unpack}", 1)])
 
     def _link(self, page: str, link: re.Match[str]) -> str:
-        url = urllib.parse.urlsplit(link["url"] or "")
-        if url.scheme or url.netloc or not url.path:
+        target = target_of(page, link)
+        if not target:
             return link[0]
-        target = posixpath.normpath(posixpath.join(
-            posixpath.dirname(page), urllib.parse.unquote(url.path)))
+        if target in self._omitted:
+            return f"{link['text']} (`{target}` in the package)"
         figure = link["image"] and _FIGURE.fullmatch(target)
         tour = figure and f"docs/tours/{figure[1]}.html"
         if tour and (self._package / tour).exists():
@@ -141,7 +149,7 @@ class Book:
             return (f'<div class="tour"><iframe src="{address}" '
                     f'title="{title}"></iframe><a href="{address}">'
                     "Open this tour in the whole window</a></div>")
-        anchor = f"#{url.fragment}" if url.fragment else ""
+        anchor = "".join(link["url"].partition("#")[1:])
         return f"{link['image']}[{link['text']}]({address}{anchor})"
 
     def _summary(self) -> str:

@@ -19,14 +19,18 @@ import unittest
 import new_names
 from compared_kits import Input, Kit, free_directory
 from new_names import Name
+from packing import leaks
+from packing.archive import Entry
+from packing.files import read_all
 from paths import ROOT
 from previous_kit import WITH_COURSE_FILES, released_tree
 
 SLOW = 70
 LAST, *COMMIT = os.environ.get("KITS", list(WITH_COURSE_FILES)[-1]).split()
-# Kit 1.16 took these names, and later kits must not take them again.
+# Kits 1.16 and 1.17 took these names, and later kits must not take them again.
 RETURNED = (Name("symbol", "lookup_file_count"), Name("header", "routing.h"),
-            Name("source", "routing.c"), Name("source", "clerk.c"))
+            Name("source", "routing.c"), Name("source", "clerk.c"),
+            Name("hidden", "rolling_restart"), Name("test", "lost_messages"))
 IN_CODE = "source", "header", "symbol"
 FUNCTION = """int {}(void)
 {{
@@ -221,6 +225,25 @@ class NewNames(unittest.TestCase):
         for name in self.chosen("number", "lab", "recorded", "app"):
             self.check(self.course, [name], ["10/11"],
                        is_pinned=name.kind == "recorded")
+
+    def test_names_of_a_courses_tests_block_no_package(self):
+        def tests(kind):
+            return "".join(f"async def {name}(c):\n    pass\n"
+                           for name in of_kind(self.names, kind))
+
+        def refusals(package, solution):
+            found = leaks._matches(package, solution)
+            return [text for text in found if found[text]]
+
+        public = Entry(tests("hidden").encode())
+        package = {f"course-tests/{lab.name}/tests.py": public
+                   for lab in self.released.glob("labs/[0-9]*")}
+        self.assertEqual(refusals(package, self.today / "solution"), [])
+        hidden = self.top / "solution/hidden/50-auction/tests.py"
+        hidden.parent.mkdir(parents=True, exist_ok=True)
+        hidden.write_text(tests("test"))
+        self.assertEqual(refusals(read_all(self.today, is_local=True),
+                                  self.top / "solution"), [])
 
     def test_the_other_released_nodes_gain_no_symbol(self):
         """Grading every lab would take too long, so nothing is planted."""

@@ -17,6 +17,8 @@ from conclave.observed import frames
 for course in discover.load_all(pathlib.Path("../labs").resolve()):
     print("lab", course.lab.name)
     print("number", course.lab.number)
+    for test in course.lab.with_checks(course.tests):
+        print("test", test.name)
     for rule in course.lab.rules:
         print("rule", rule.name)
 for message in frames.known_messages():
@@ -46,6 +48,8 @@ def _names(root):
     # One release after a lab was added, its name enters the lists of tests.
     for kind, files, pattern in (
             ("recorded", "handout/older/*/tests", r"(?m)^(\w+)/"),
+            ("hidden", "solution/hidden/*/tests*.py",
+             r"(?m)^(?:async )?def ([a-z]\w*)"),
             ("rule", "grader/rules/rule.c", r'\{\w*\(?"([\w-]+)"')):
         found.update(Name(kind, text) for path in root.glob(files)
                      for text in re.findall(pattern, path.read_text()))

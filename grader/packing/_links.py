@@ -1,0 +1,50 @@
+"""Fits the links and commands of a package's pages to what it has."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+import urllib.parse
+from typing import Collection, Dict
+
+from .archive import Entry
+
+# Code and escaped characters come first, because they may look like a link.
+LINK = re.compile(
+    r"\\.|(?P<ticks>`+).*?(?P=ticks)|(?P<image>!?)\[(?P<text>"
+    r"(?:\\.|[^\[\]`\\]|`[^`]*`)*)\]\((?P<url>[^()\s]+)\)", re.DOTALL)
+_PAGE = re.compile(r"docs/[^/]+\.md|labs/[^/]+/(README|hints|unassigned)\.md")
+_ON_SOLUTION = re.compile(
+    r"(make node\S+|grader/grade \w+) (?:STAGES=solution|--solution)\b")
+_LAB_IN_COMMAND = re.compile(
+    r"(?:grader/grade |make node-|make \w+ (?:LAB|TASK|TEST)=)([a-z]+)\b")
+
+
+def target_of(page: str, link: re.Match[str]) -> str:
+    """The path to which a match of LINK leads, or "" if it names no file."""
+    if not link["url"] or re.match(r"[a-zA-Z][\w+.-]*:|//|#", link["url"]):
+        return ""
+    path = urllib.parse.unquote(re.split("[#?]", link["url"])[0])
+    return posixpath.normpath(posixpath.join(posixpath.dirname(page), path))
+
+
+def fit(files: Dict[str, Entry], absent_labs: Collection[str]) -> None:
+    """Edits the pages. A link to a file that is not packed becomes text."""
+    def kept(link: re.Match[str]) -> str:
+        target = target_of(page, link)
+        if not target.startswith(("docs/", "labs/", "solution/")):
+            return link[0]
+        is_packed = target in files or any(
+            name.startswith(f"{target}/") for name in files)
+        return link[0] if is_packed else link["text"]
+
+    for page in filter(_PAGE.fullmatch, files):
+        text = files[page].content.decode(errors="surrogateescape")
+        text = _ON_SOLUTION.sub(r"\1", LINK.sub(kept, text))
+        lacking = set(_LAB_IN_COMMAND.findall(text)).intersection(absent_labs)
+        if lacking and page.startswith("docs/"):
+            text = text.replace("\n\n", (
+                "\n\n> Some commands below name labs that this package lacks: "
+                f"{', '.join(sorted(lacking))}. It has "
+                "[these labs](../README.md#the-labs).\n\n"), 1)
+        files[page] = Entry(text.encode(errors="surrogateescape"))

@@ -1,0 +1,125 @@
+"""Packages of a course that has its own order of labs, and its own files."""
+
+import contextlib
+import io
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+from unittest import mock
+
+from authoring import consistency
+from conclave.course import course_file, discover
+from packing import __main__ as packing
+from packing import files, site_pages
+from packing.archive import Entry, write_folder
+from packing.tracked import Trouble
+from paths import ROOT
+
+SLOW = 8
+MIT = (ROOT / "docs/courses/mit-order.ini").read_text()
+
+
+@unittest.skipUnless((ROOT / ".git").exists(), "packages need git")
+class MitOrder(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(directory.cleanup)
+        cls.top = pathlib.Path(directory.name)
+        cls.path, cls.package = cls.top / "course.ini", cls.top / "package"
+        cls.path.write_text(MIT.replace("= rpc", "= rpc: source"))
+        (cls.top / "course-secret").write_text("a secret that is long enough")
+        cls.plan = course_file.read(cls.path, ROOT)
+        cls.courses = discover.load_all(ROOT / "labs")
+        write_folder(files.package(ROOT, cls.courses, 16, plan=cls.plan),
+                     cls.package)
+
+    def read(self, name):
+        return (self.package / name).read_text()
+
+    def make(self, *arguments):
+        with mock.patch.dict(os.environ, CONCLAVE_COURSE=str(self.path)), \
+                contextlib.redirect_stdout(io.StringIO()) as output:
+            status = packing.main([*arguments, "--out", f"{self.top}/out"])
+        self.assertEqual(status, 0)
+        return output.getvalue()
+
+    def test_every_link_of_the_first_package_leads_to_a_file(self):
+        for page in self.package.rglob("*.md"):
+            for link in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text()):
+                self.assertTrue((page.parent / link).exists(), (page, link))
+        self.assertIn("(lab 2)", self.read("docs/other-languages.md"))
+        self.assertIn("](debugging.md", self.read("docs/student.md"))
+
+    def test_commands_fit_the_packages_labs(self):
+        self.assertIn("`make demo LAB=mapreduce ", self.read("README.md"))
+        self.assertIn("make node-kv\n", self.read("docs/running.md"))
+        self.assertIn("this package lacks: kv.", self.read("docs/checking.md"))
+        self.assertNotIn("package lacks:", self.read("docs/results.md"))
+        self.assertNotIn("TOUR=figure8", self.read("docs/tours/figure8.html"))
+        self.assertIn("TOUR=lost", self.read("docs/tours/lost-reply.html"))
+
+    def test_the_site_has_the_whole_schedule_but_no_page_on_raft(self):
+        sources = site_pages.Book(self.package, "labs.tar.gz").sources
+        home = sources["index.md"].content.decode()
+        self.assertEqual(re.findall(r"(?m)^\| (\[?)Lab (\d+).* 2027", home), [
+            ("[", "16"), *(("", lab) for lab in "2 3 4 5 14 10".split())])
+        self.assertNotIn("tour", home)
+        for page in "upgrading", "running", "example", "other-languages":
+            self.assertNotIn(f"docs/{page}.md", sources)
+        self.assertIn(b"(`docs/running.md` in the package)",
+                      sources["docs/troubleshooting.md"].content)
+
+    def test_a_release_of_a_supplied_lab_names_the_first_lab(self):
+        with mock.patch.object(files.reference, "package") as compiled, \
+                self.assertRaisesRegex(Trouble, "use LAB=mapreduce"):
+            files.package(ROOT, self.courses, 1, plan=self.plan)
+        compiled.assert_not_called()
+
+    def test_make_submission_warns_of_starter_code_and_of_a_pdf(self):
+        (self.package / "labs/16-mapreduce/Answers.pdf").write_text("%PDF")
+        output = " ".join(subprocess.check_output(
+            ["make", "-s", "submission"], cwd=self.package, text=True,
+            env={"PATH": os.environ["PATH"]}).split())
+        self.assertRegex(output, r"Warning: \S+ has only starter code")
+        self.assertRegex(output, r"Warning: \S+Answers.pdf was not packed")
+
+    def test_an_autograder_names_its_points_and_keeps_its_file_name(self):
+        output = self.make("gradescope", "--no-check", "--labs", "16", "2")
+        self.assertIn("Points to enter on Gradescope: 174 (election: 110, "
+                      "mapreduce: 64)", output)
+        self.assertRegex(output, r"/conclave-gradescope-[\d.]+\+\w{10}\.zip\n")
+
+    def test_make_course_warns_only_of_lost_text(self):
+        def unmatched(lab):
+            return ["hints.md:3: lost"] if lab.name == "5-kv" else []
+
+        with mock.patch.object(consistency, "_unmatched", unmatched):
+            output = self.make("course")
+        self.assertEqual(re.findall("warning: (.*)", output),
+                         ["hints.md:3: lost"])
+        self.assertIn("withheld if a safety rule", output.split("\n\n")[1])
+
+
+class Leaks(unittest.TestCase):
+    def notes(self, name, text):
+        return packing._refuse_leaks({name: Entry(text.encode())}, [])
+
+    def test_an_everyday_line_gets_a_note(self):
+        note, = self.notes("handout/apps/auction/peer.h",
+                           "{\n    int peer = (int)(intptr_t)arg;\n}\n")
+        self.assertRegex(note, r"^note: .*peer.h:2 .*solution/")
+
+    def test_a_copied_function_and_a_copied_hidden_test_are_refused(self):
+        for source, pattern, name in (
+                ("2-election/election.c", r"^\w[^\n;]* may_vote_for\(.*?^}",
+                 "handout/apps/auction/vote.c"),
+                ("hidden/16-mapreduce/tests.py",
+                 r"^async def rolling_restart.*?(\n\n\n|\Z)",
+                 "course-tests/2-election/tests.py")):
+            text = (ROOT / "solution" / source).read_text()
+            with self.assertRaisesRegex(Trouble, f"{name}.*{source}"):
+                self.notes(name, re.search(f"(?ms){pattern}", text)[0])
