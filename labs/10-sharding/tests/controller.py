@@ -69,19 +69,23 @@ async def all_is_done(c: Any) -> None:
 @test("A controller on any node moves shards to a group", part="C", points=2,
       groups=FIVE, config=ALONE, rule=MOVES)
 async def one_controller(c):
-    """There are no faults. Several shards, including the first and the last,
-    move to two groups. One shard moves back."""
+    """There are no faults. One shard moves. Then several, including the first
+    and the last, move to two groups. One shard moves back."""
     keys = {shard: key_in(shard) for shard in (0, 4, 15)}
     for key in keys.values():
         await says(c, 1, b"OK", "SET", key, key)
-    await move(c, 4, 2, 0, 4)
-    await move(c, 1, 3, 4, 15)
-    await move(c, 2, 1, 15)
-    for shard, node in ((0, 2), (4, 3), (15, 1)):
-        await says(c, node, keys[shard].encode(), "GET", keys[shard], rule=MOVES)
-        for other in {1, 2, 3} - {node}:
-            await refuses(c, other, "GET", keys[shard], rule=MOVES)
-    await all_is_done(c)
+    await move(c, 4, 3, 4)
+    await says(c, 3, keys[4].encode(), "GET", keys[4], rule=MOVES)
+    await refuses(c, 1, "GET", keys[4], rule=MOVES)
+    with c.aside():
+        await move(c, 4, 2, 0, 4)
+        await move(c, 1, 3, 4, 15)
+        await move(c, 2, 1, 15)
+        for shard, node in ((0, 2), (4, 3), (15, 1)):
+            await says(c, node, keys[shard].encode(), "GET", keys[shard], rule=MOVES)
+            for other in {1, 2, 3} - {node}:
+                await refuses(c, other, "GET", keys[shard], rule=MOVES)
+        await all_is_done(c)
 
 
 @test("Another controller finishes a move after a crash at any step",
@@ -211,7 +215,8 @@ async def old_map(c):
     """A controller finds shard 3 moving from group 3 to group 2. The
     controller's Freeze takes half a second. During that time, another
     controller finishes the move and moves the shard back. Then twelve
-    controllers read the same map at once."""
+    controllers read the same map at once. Finally, three controllers of one
+    node wait for a group, and the first and the last are cancelled."""
     key = key_in(4)
     await says(c, 1, b"OK", "SET", key, "value")
     await move(c, 5, 3, 3)
@@ -227,6 +232,18 @@ async def old_map(c):
     await says(c, 2, b"value", "GET", key, rule=MOVES)
     await c.link("*", "*", delay_ms=1)
     await asyncio.gather(*(move(c, 4 + shard % 2, 3, shard) for shard in range(4, SHARDS)))
+    await c.cut(4, 2)
+    cancelled = ("SHARD", "MOVE", 2, 4, "WITHIN")
+    calls = []
+    for call in (c.cmd(4, *cancelled, 600), move(c, 4, 2, 4, 5),
+                 c.cmd(4, *cancelled, 100)):
+        calls.append(asyncio.ensure_future(call))
+        await c.sleep(100)
+    await c.sleep(500)
+    await c.heal()
+    await asyncio.gather(*calls)
+    await move(c, 4, 1, 4)
+    await says(c, 1, b"value", "GET", key, rule=MOVES)
 
 
 @test("A group without a majority blocks only its own shards", part="C",
