@@ -15,10 +15,11 @@ _POLL_MS = 500
 
 
 async def _error(c: Cluster, group: Sequence[int], is_exact: bool) -> str:
-    """Describes the first wrong list in a group of connected nodes."""
+    """Describes the first wrong list in a group of connected nodes. It
+    ignores whether a node lists itself."""
     for node in group:
         with c.story.quiet():
-            shown = set(await c.cmd(node, "ALIVE"))
+            shown = {node, *await c.cmd(node, "ALIVE")}
         for wrong, verb in ((set(group) - shown, "does not list"),
                             (is_exact and shown - set(group), "lists")):
             if wrong:
@@ -28,6 +29,14 @@ async def _error(c: Cluster, group: Sequence[int], is_exact: bool) -> str:
 
 def _claim(group: Sequence[int]) -> str:
     return f"the list at {listed('node', sorted(group))} is {sorted(group)}"
+
+
+async def _check_self_listed(c: Cluster, nodes: Sequence[int]) -> None:
+    for node in nodes:
+        with c.aside():
+            c.check(node in await c.cmd(node, "ALIVE", quiet=True),
+                    f"node {node} lists itself", "it does not", rule=LISTS,
+                    node=node)
 
 
 async def lists_become(c: Cluster, group: Sequence[int]) -> None:
@@ -50,6 +59,7 @@ async def lists_stay(c: Cluster, group: Sequence[int], seconds: int,
         c.check(not error, claim,
                 f"{waited_ms / 1000:g} s after the last step, {error}",
                 rule=LISTS)
+    await _check_self_listed(c, group)
     c.note(f"for {seconds} s, {claim}")
 
 

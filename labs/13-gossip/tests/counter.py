@@ -2,6 +2,7 @@
 
 from conclave import Cluster, test
 
+from ._failed_calls import check_failed_calls
 from ._model import (CONVERGES, LIMIT_S, MAX_RESTARTS, Model, is_simulated,
                      keep_links)
 
@@ -12,15 +13,16 @@ async def counts_once(c):
     """Clients add equal amounts at several nodes. Then the nodes form a chain
     whose links duplicate and reorder messages."""
     model = Model(c, base=100)
-    await model.increment(0)
-    await model.increment(15)
-    await model.converged()
-    await model.increment(0, 0, 7)
-    await keep_links(c, list(zip(c.ids, c.ids[1:])))
-    await c.link("*", "*", dup=0.3, reorder=(0.3, 100))
-    for node in c.ids:
-        await model.increment(node)
-    await model.stable()
+    await model.increment(3)
+    await model.increment(7)
+    await model.converged([3, 7])
+    with c.aside():
+        await model.increment(0, 0, 15)
+        await keep_links(c, list(zip(c.ids, c.ids[1:])))
+        await c.link("*", "*", dup=0.3, reorder=(0.3, 100))
+        for node in c.ids:
+            await model.increment(node)
+        await model.stable()
 
 
 async def _check_amounts_cancel(c: Cluster, author: int) -> None:
@@ -49,18 +51,24 @@ async def _check_amounts_cancel(c: Cluster, author: int) -> None:
 @test("Decrements count at every node", part="B", points=2,
       needs="counts_once", rule=CONVERGES)
 async def decrements(c):
-    """A node's own sum rises, falls below zero, and rises again. Then another
-    node adds 0, 5, -5 and 5."""
+    """A node's own sum rises, falls below zero, and rises again. In the
+    simulator, calls then fail between two nodes that decrement. Finally, the
+    third node adds 0, 5, -5 and 5."""
     model = Model(c)
     for sign in 1, -1, 1:
         await model.increment(1, sign=sign)
         await model.increment(2, sign=-sign)
         await model.converged()
-    await _check_amounts_cancel(c, 3)
+    if is_simulated(c):
+        await check_failed_calls(
+            c, model, lambda node: model.increment(node, sign=-1))
+    with c.aside():
+        await _check_amounts_cancel(c, 3)
 
 
 @test("A restarted node's old and new writes both count", part="B", points=3,
-      needs=("set_spreads", "decrements"), rule=CONVERGES)
+      needs=("set_spreads", "counts_once"), behind="decrements",
+      rule=CONVERGES)
 async def restarts(c):
     """Node 1 restarts twice while it is cut off, and accepts writes before it
     hears from any peer. Its wall clock is set back each time."""

@@ -5,6 +5,7 @@ from collections import Counter
 from conclave import Cluster, test
 from conclave.observed.history import listed
 
+from ._failed_calls import check_failed_calls
 from ._model import AVAILABLE, CONVERGES, LIMIT_S, Model, slow_chain
 
 
@@ -42,17 +43,23 @@ async def exchanges_messages(c):
             limit_s=LIMIT_S)
 
 
-@test("Elements reach every node", part="A", points=3, ids=[0, 7, 15],
+@test("Elements reach every node", part="A", points=3, ids=[0, 3, 7, 15],
       rule=CONVERGES)
 async def set_spreads(c):
-    """There are no faults. Later elements have extreme lengths and bytes."""
+    """There are no faults. Later elements come from the lowest and the highest
+    id, and have extreme lengths and bytes."""
     model = Model(c)
-    for node in c.ids:
+    for node in 3, 7:
         await model.add(node)
-    await model.converged()
-    for node, element in zip(c.ids, (b"~", b"zero\0byte \xff", b"long" * 16)):
-        await model.add(node, element)
-    await model.converged()
+    await model.converged([3, 7])
+    extremes = b"~", b"zero\0byte \xff", b"long" * 16
+    with c.aside():
+        for node in 0, 15:
+            await model.add(node)
+        await model.converged()
+        for node, element in zip(c.ids, extremes):
+            await model.add(node, element)
+        await model.converged()
 
 
 @test("Each side of a partition converges, and so do both after it heals",
@@ -121,7 +128,8 @@ async def unused_links(c: Cluster) -> None:
       points=2, nodes=4, seeds=2, worlds=("sim",), needs="set_spreads",
       rule=CONVERGES)
 async def lossy_links(c):
-    """Clients write for six seconds over bad links, which then heal."""
+    """Clients write for six seconds over bad links, which then heal. Then
+    the only link between two nodes fails in several ways, and recovers."""
     model = Model(c)
     await c.link("*", "*", loss=0.2, dup=0.2, delay_ms=100, reorder=(0.3, 300))
     for _ in range(40):
@@ -129,3 +137,4 @@ async def lossy_links(c):
         await model.sleep(150)
     await c.heal()
     await model.converged()
+    await check_failed_calls(c, model, model.add)
