@@ -100,12 +100,11 @@ class Subscriber:
                 f"{self.name} stays subscribed; its largest backlog was "
                 f"{self.largest_backlog}",
                 "await_feed returned, so the client was disconnected", place)
-        # A queue that omits the change in flight does no harm.
-        if not self.is_closed and self.backlog > MAX_BACKLOG + 1:
-            raise self.failure(
-                f"await_feed returns, because {self.name} has a backlog "
-                f"of {self.backlog}",
-                "it has not returned after 100 ms", place)
+
+    @property
+    def is_overdue(self) -> bool:
+        """A queue that omits the change in flight does no harm."""
+        return not self.is_closed and self.backlog > MAX_BACKLOG + 1
 
 
 class Feeds:
@@ -122,20 +121,23 @@ class Feeds:
             with contextlib.suppress(Failure), self._c.story.quiet():
                 await self._c.until(is_done)
 
-    async def _missing_message(self, subscriber: Subscriber) -> Failure:
-        """One more change shows whether the message is only late, or was
-        skipped."""
-        place = len(subscriber.heard)
-        late = subscriber.failure(
-            f'{subscriber.name} gets "{subscriber.owed[place]}" within 100 ms',
-            "that message has not arrived", place)
+    async def _gap_or_delay(self, subscriber: Subscriber, expected: str,
+                            observed: str) -> Failure:
+        """The client reads, and the list changes once more. That shows whether
+        the feed is only late, or has skipped a change."""
+        late = subscriber.failure(expected, observed, len(subscriber.heard))
         late.until_ms = self._c.now_ms()
+        if subscriber.is_stalled:
+            await subscriber.cmd("STALL", "0")
+            await self._c.sleep(_PROMPT_MS)
         subscriber.owed.append("up 2:2")
         await self._c.cmd(1, "SCRIPT", 2, 2, quiet=True)
         await self._c.sleep(_PROMPT_MS)
         try:
             subscriber.check_order()
         except Failure as skipped:
+            if subscriber.is_stalled:
+                self._c.note(f"{subscriber.name} reads again")
             self._c.note("the list changes: up 2:2")
             return skipped
         return late
@@ -147,8 +149,18 @@ class Feeds:
             subscriber.check_order()
         for subscriber in list(self.subscribers):
             subscriber.check_connection()
+            if subscriber.is_overdue:
+                raise await self._gap_or_delay(
+                    subscriber,
+                    f"await_feed returns, because {subscriber.name} has a "
+                    f"backlog of {subscriber.backlog}",
+                    "it has not returned after 100 ms")
             if subscriber.is_waiting:
-                raise await self._missing_message(subscriber)
+                message = subscriber.owed[len(subscriber.heard)]
+                raise await self._gap_or_delay(
+                    subscriber,
+                    f'{subscriber.name} gets "{message}" within 100 ms',
+                    "that message has not arrived")
             if subscriber.is_closed:
                 self._c.note(f"node 1 has disconnected {subscriber.name}")
                 self.subscribers.remove(subscriber)
@@ -224,6 +236,12 @@ class Feeds:
         self.subscribers.remove(subscriber)
         subscriber.close()
         await self._check()
+
+    async def fill(self) -> None:
+        """Uses every place, to find what ended subscriptions left behind."""
+        while len(self.subscribers) < MAX_SUBSCRIBERS:
+            await self.subscribe()
+        await self.change(2)
 
     async def act_randomly(self, steps: int) -> None:
         rng = self._c.rng

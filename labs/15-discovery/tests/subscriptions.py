@@ -11,11 +11,15 @@ from ._model import options
 async def list_then_changes(c: Cluster) -> None:
     """Clients subscribe before and after single changes and bursts."""
     async with feeds(c) as app:
-        for count in 1, 5, MIN_BACKLOG, 1:
+        for count in 1, 5:
             await app.subscribe()
             await app.change(count)
-        await app.end(app.subscribers[1], unsubscribes=True)
-        await app.change(2)
+        with c.aside():
+            for count in MIN_BACKLOG, 1:
+                await app.subscribe()
+                await app.change(count)
+            await app.end(app.subscribers[1], unsubscribes=True)
+            await app.change(2)
 
 
 @test("Subscribers come and go", points=2,
@@ -44,7 +48,8 @@ async def unsubscribes(c: Cluster) -> None:
 @test("A slow subscriber misses nothing, and delays no other", points=1,
       **options("C", nodes=1, needs="list_then_changes"))
 async def catches_up(c: Cluster) -> None:
-    """A client stops reading before it has the list, and again later."""
+    """A client stops reading before it has the list, and again later. Clients
+    go while their sends wait, and new ones take their places."""
     async with feeds(c) as app:
         await app.change(5)
         slow = await app.subscribe(is_stalled=True)
@@ -57,8 +62,9 @@ async def catches_up(c: Cluster) -> None:
             await app.stall(slow)
         await app.change(3)
         await app.end(slow, unsubscribes=False)
-        await app.subscribe()
+        await app.end(await app.subscribe(is_stalled=True), unsubscribes=True)
         await app.change(1)
+        await app.fill()
 
 
 @test("A subscriber that falls too far behind is disconnected", points=1,
@@ -66,7 +72,7 @@ async def catches_up(c: Cluster) -> None:
 async def bounded_backlog(c: Cluster) -> None:
     """Many clients stop reading for good, and a burst overwhelms the last one.
     Then a client falls behind by each usual size of a queue, and reads
-    again."""
+    again. Finally, the node has as many subscribers as it allows."""
     async with feeds(c) as app:
         await app.stall(await app.subscribe())
         await app.subscribe()
@@ -85,10 +91,12 @@ async def bounded_backlog(c: Cluster) -> None:
                 await app.change(1)
             while app.subscribers:
                 await app.end(app.subscribers[0], unsubscribes=True)
+        await app.fill()
 
 
 @test("Feeds stay exact while clients act at random", points=1,
-      **options("C", nodes=1, needs="bounded_backlog"))
+      **options("C", nodes=1, needs="list_then_changes",
+                behind="bounded_backlog"))
 async def random_subscribers(c: Cluster) -> None:
     """Clients subscribe, stop reading, resume and go, while the list
     changes."""
