@@ -131,7 +131,8 @@ async def outlasts_job(c: Cluster) -> None:
 )
 async def late_messages(c: Cluster) -> None:
     """Jobs follow each other, while messages arrive twice or many seconds
-    late. Those of a short job arrive throughout the next, longer one."""
+    late. Those of a short job arrive throughout the next, longer one. The last
+    job has one worker, whose late reports can meet its next attempt."""
     runner = Runner(c)
     for only_maps in True, False, True:
         splits = c.rng.choice([1, 2] if only_maps else [1, 4])
@@ -155,6 +156,14 @@ async def late_messages(c: Cluster) -> None:
         await runner.ends_within(15_000)
         await c.heal()
         await runner.finish()
+    await runner.workers.kill(c.rng.choice(runner.workers.ids))
+    await runner.start(inputs.plain(c.rng, 1, 3, reduce_ms=15_000))
+    await runner.reach("reduce")
+    await c.link("*", "*", reorder=(0.3, 8000))
+    for _ in range(3):
+        await runner.ends_within(20_000)
+    await c.heal()
+    await runner.finish()
 
 
 async def _random_fault(c: Cluster, runner: Runner) -> None:

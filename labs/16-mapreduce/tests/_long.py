@@ -3,6 +3,8 @@ a reply."""
 
 from __future__ import annotations
 
+import itertools
+
 from conclave import Cluster, test
 
 from . import _inputs as inputs
@@ -45,7 +47,7 @@ async def long_reduce(c: Cluster) -> None:
 )
 async def lost_messages(c: Cluster) -> None:
     """A worker's messages vanish just when its first map ends. Then all links
-    lose some."""
+    lose some. In a second job, the shuffle's first messages vanish."""
     runner = Runner(c)
     await runner.start(inputs.plain(c.rng, 4, 24, reduce_ms=100))
     await runner.reach("map")
@@ -56,6 +58,14 @@ async def lost_messages(c: Cluster) -> None:
         await c.heal()
     await c.link("*", "*", loss=c.rng.choice([0.1, 0.25]))
     await runner.ends_within(20_000)
+    await c.heal()
+    await runner.finish()
+    if len(runner.workers.ids) == 1:
+        return
+    await runner.start(inputs.plain(c.rng, 4, 24, reduce_ms=100))
+    for pair in itertools.combinations(runner.workers.ids, 2):
+        await c.cut(*pair)
+    await runner.ends_within(6000)
     await c.heal()
     await runner.finish()
 

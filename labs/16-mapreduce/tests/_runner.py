@@ -185,6 +185,7 @@ class Runner:
             self.fates().obstacle(),
             self._idleness(),
             unrepeated_call(self._c.frames[self._first_frame:], nodes),
+            node=None,  # A worker's wait may be what holds up the job.
         )
 
     def _idleness(self) -> str:
@@ -336,9 +337,8 @@ class Runner:
         return Failure(
             expected,
             ". ".join(filter(None, observed)),
-            node=self.coordinator,
             table=self.timeline() if self.workers.journal() else None,
-            **more,
+            **{"node": self.coordinator, **more},
         )
 
     def check_finished(self, kind: str, most: int) -> None:
