@@ -92,6 +92,8 @@ def choose(
         notices.append(
             f"using the reference solution for {listed(unstarted)}, which you "
             "have not started"
+            if (root / "solution").is_dir()
+            else f"using the supplied solution of {listed(unstarted)}"
         )
     if unused:
         notices.append(

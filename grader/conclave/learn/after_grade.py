@@ -36,7 +36,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     if len(seen) == 1 and seen <= incomplete and submission == root / "labs":
         return "the task's other tests. Run: grader/grade " + \
             _step_names.shown(seen.pop())
-    from .next_step import candidates, has_extras
+    from .next_step import _unseen, candidates, has_extras
     from .progress import Progress
     progress = Progress(root, submission, plan)
     progress.note_passed(seen - incomplete - unchecked)
@@ -69,7 +69,15 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                 or progress.verdict(one).passed for one in previous):
         # Neither the code nor a check shows whether that step is open.
         return f"find your next step. Run: {progress.command}"
-    return f"{step.name} ({step.subject}). Run: {progress.command}"
+    command = progress.command
+    if progress._bookmark.step:
+        from .history import History
+        unseen = [other for other
+                  in _unseen(progress, History(progress).done_steps())
+                  if not progress._is_edited_since_opened(other)]
+        if progress.first_open(candidates(progress), True, unseen) is not step:
+            command += f" TASK={step.name}"
+    return f"{step.name} ({step.subject}). Run: {command}"
 
 
 def earlier_lab(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,

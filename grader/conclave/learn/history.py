@@ -18,14 +18,14 @@ from basics import atomic, lab_names, sources
 
 from ..course import kit, starters
 from ..submissions import begun
-from . import code, history_1_8
+from . import _bookmark, code, history_1_8
 from .checkpoints import (DONE, MODEL, PASSED_AGAIN, REPLACED, Checkpoint,
                           Labs, SavedLab, Store, pack)
 from .code import definitions
 from .progress import Progress
 from .route import Step
 
-DIRECTORY = ".history"
+DIRECTORY = _bookmark.DIRECTORY
 
 
 class Change(NamedTuple):
@@ -63,9 +63,7 @@ class History:
 
     def __init__(self, progress: Progress):
         self._progress, self._root = progress, progress.root
-        is_default = progress.submission == progress.root / "labs"
-        self.directory = (progress.root if is_default
-                          else progress.submission) / DIRECTORY
+        self.directory = progress._history
         self.store = Store(self.directory)
         self._kit = self._kit_stamp()
         self.conversion_error: Optional[OSError] = None

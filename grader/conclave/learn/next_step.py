@@ -1,13 +1,15 @@
 """Chooses the next step from the itinerary and the student's progress.
 
-A new session of `make learn`, its key n and the last line of a grade all take
-their step from candidates().
+The student's *place* is the step that they last chose or edited. A new session
+of `make learn`, its key n and the last line of a grade all follow the same
+route from a place, to the first step that fails or is unseen.
 """
 
 from __future__ import annotations
 
-from typing import Dict, List, Optional, Sequence, Set
+from typing import Collection, Dict, List, Optional, Sequence, Set
 
+from ..submissions import reference
 from . import route
 from .progress import Progress
 from .route import Step
@@ -16,20 +18,47 @@ from .route import Step
 def candidates(progress: Progress, current: Optional[Step] = None,
                chosen_lab: str = "") -> List[Step]:
     """The steps that may come next, in order; the first open one does. Without
-    a `current` step, the student continues the work that is in progress.
+    a `current` step, the route begins at the student's place."""
+    if not progress.steps:
+        return []
+    steps = _route(progress, current or _place(progress), chosen_lab)
+    return [step for step in steps if step is not current]
 
-    None of them runs on a lab that is not started, or is an extra that the
-    student has not chosen."""
-    ordered = _after(progress, current, chosen_lab) if current else \
-        _resumed(progress)
-    missing = _missing_labs(progress, current)
-    steps = [step for step in ordered if missing.isdisjoint(step.stack[:-1])]
-    if not has_extras(progress):
-        return steps
-    chosen = {chosen_lab, *_extras_in_progress(progress)}
-    if current and current.is_extra:
-        chosen.add(current.lab)
-    return [step for step in steps if not step.is_extra or step.lab in chosen]
+
+def _route(progress: Progress, place: Step, chosen_lab: str) -> List[Step]:
+    """Each lab is entered at its first step. The route enters no lab that runs
+    on one that is not started, and no extra that the student has not chosen.
+    """
+    missing = _missing_labs(progress, place)
+    chosen = place.lab if place.is_extra else chosen_lab
+    found: Dict[Step, None] = {}
+    for step in (place, *_broken_before(progress, place),
+                 *_after(progress, place, chosen_lab)):
+        if step.is_extra and has_extras(progress) and step.lab != chosen:
+            continue
+        if step.lab == place.lab or missing.isdisjoint(step.stack[:-1]):
+            found.update(dict.fromkeys(
+                progress.of_lab(step)[:progress.position(step)]))
+    return list(found)
+
+
+def _broken_before(progress: Progress, place: Step) -> List[Step]:
+    """The earlier steps that no longer pass, in labs that share code with this
+    one. A lab whose solution is supplied holds no other lab back."""
+    earlier = progress.steps[:progress.steps.index(place)]
+    return [step for step in progress.broken() if step in earlier and (
+        place.folder in step.stack or step.folder in place.stack
+        and not reference.is_supplied(progress.root, step.folder))]
+
+
+def _unseen(progress: Progress, done: Collection[str]) -> List[Step]:
+    """The steps after the last "Done" of their lab. A lab without any was
+    written elsewhere, and has none."""
+    found: List[Step] = []
+    for steps in progress._by_lab.values():
+        ends = [at for at, step in enumerate(steps, 1) if step.id in done]
+        found += steps[max(ends, default=len(steps)):]
+    return found
 
 
 def has_extras(progress: Progress) -> bool:
@@ -37,13 +66,13 @@ def has_extras(progress: Progress) -> bool:
     return progress.itinerary.has_rounds and not progress.is_staged
 
 
-def _missing_labs(progress: Progress, current: Optional[Step]) -> Set[str]:
+def _missing_labs(progress: Progress, current: Step) -> Set[str]:
     """The directories of the labs that the student has yet to start. With the
     whole solution at hand, the current step does not wait for those."""
     missing = {step.folder for step in progress.steps
                if step.id not in progress.skipped
                and not progress.code(step.folder).is_started}
-    if current and (progress.root / "solution").is_dir():
+    if (progress.root / "solution").is_dir():
         missing.difference_update(current.stack)
     return missing
 
@@ -55,7 +84,7 @@ def _after(progress: Progress, current: Step, chosen_lab: str) -> List[Step]:
     chosen = [step for step in later if step.lab == chosen_lab]
     # A stretch may have been done before the steps that later ones need.
     behind = []
-    if current.round == route.SECOND_ROUND:
+    if current.round == route.SECOND_ROUND and not progress.plan.labs:
         stretch = progress.stretch(current)
         behind = [step for step in later if step in stretch]
         behind += steps[:steps.index(stretch[0])]
@@ -65,73 +94,47 @@ def _after(progress: Progress, current: Step, chosen_lab: str) -> List[Step]:
     return ordered
 
 
-def _resumed(progress: Progress) -> List[Step]:
-    """In each round, the work that is in progress comes first."""
-    last = _last_worked_on(progress)
-    if last is None:
-        return list(progress.steps)
-    in_lab = progress.of_lab(last)
-    if last.round == route.NO_ROUND:
-        return sorted(progress.steps, key=lambda step: step not in in_lab)
-    first = [step for step in in_lab if step.round == route.FIRST_ROUND]
-    first += _begun_stretch(progress, last)
-    return sorted(progress.steps, key=lambda step: (
-        not step.is_assigned, step.round, step not in first))
-
-
-def _extras_in_progress(progress: Progress) -> Set[str]:
-    """The labs whose extra steps the student has last opened or edited."""
-    last = _last_worked_on(progress)
-    return {step.lab for step in progress.steps if step.is_extra and (
-        step.id == progress.last_opened
-        or last and step.lab == last.lab and progress.shows_work(step))}
-
-
 def is_past_the_course(progress: Progress) -> bool:
     """Whether the student has opened or begun a step without points."""
-    return any(step.id == progress.last_opened or
+    return any(step.id in (progress.last_opened, progress._bookmark.step) or
                progress.code(step.folder).has_edited(step.new_code)
                for step in progress.steps if not step.is_assigned)
 
 
-def _begun_stretch(progress: Progress, of_lab: Step) -> List[Step]:
-    """The stretch of a lab's next step, if the student has begun it, or has
-    come to it lab by lab, as in kit 1.10."""
-    step = progress.first_open(progress.of_lab(of_lab))
-    if step is None:
-        return []
-    stretch = progress.stretch(step)
-    so_far = stretch[:stretch.index(step) + 1]
-    is_begun = step.id == progress.last_opened or \
-        any(map(progress.shows_work, so_far))
-    others = [other for other in progress.steps
-              if other.chapter and other.new_code and other.lab != step.lab
-              and other.id not in progress.skipped]
-    below = [other for other in others if other.folder in step.stack]
-    written = [other for other in others
-               if progress.code(other.folder).has_edited(other.new_code)]
-    return stretch if is_begun or below and below == written else []
+def _place(progress: Progress) -> Step:
+    """The bookmark, unless the student has edited a lab since. Kits before
+    1.18 stored only the step that was last opened."""
+    name = progress._bookmark.step or progress.last_opened
+    in_lab = [step for step in progress.steps
+              if step.lab == (name.partition("/")[0] or progress._start)]
+    marked = next((step for step in in_lab if step.id == name),
+                  (in_lab or progress.steps)[0])
+    return _after_edits(progress, marked)
 
 
-def _last_worked_on(progress: Progress) -> Optional[Step]:
-    """A step of the lab with the newest C file. But an edit below the lab that
-    was last shown is a repair, unless it begins an open step."""
-    first_steps: Dict[str, Step] = {}
-    for step in progress.steps:
-        first_steps.setdefault(step.folder, step)
-    labs = [step for step in first_steps.values()
-            if _is_in_progress(progress, step, list(first_steps))]
-    newest = max(reversed(labs), default=None,
-                 key=lambda step: progress.code(step.folder).saved_ns)
-    if newest is None:
-        return None
-    for shown in labs:
-        if progress.last_opened.startswith(f"{shown.lab}/") and \
-                newest.folder in shown.stack[:-1]:
-            opened = progress.first_open(progress.of_lab(newest))
-            if opened is None or not progress.shows_work(opened):
-                return shown
-    return newest
+def _after_edits(progress: Progress, place: Step) -> Step:
+    """In the lab that was last edited since the bookmark, the last step that
+    was opened or written, up to the first open one. An edit below `place` is
+    only a repair, unless it begins an open step."""
+    edited = [folder for folder, work in progress._work().items()
+              if work != progress._bookmark.work.get(folder)]
+    edited.sort(key=lambda folder: progress.code(folder).saved_ns)
+    for folder in reversed(edited):
+        steps, code = progress._by_lab[folder], progress.code(folder)
+        if folder != place.folder and not _is_in_progress(
+                progress, steps[0], list(progress._by_lab)):
+            continue
+        opened = progress.first_open(steps)
+        if folder in place.stack[:-1] and not (opened and (
+                progress.shows_work(opened)
+                or progress._is_edited_since_opened(opened))):
+            continue
+        so_far = steps[:progress.position(opened or steps[-1])]
+        return next((step for step in reversed(so_far)
+                     if step is place or step.id == progress.last_opened
+                     or code.has_edited(step.new_code)
+                     and not code.has_own_design), steps[0])
+    return place
 
 
 def _is_in_progress(progress: Progress, of_lab: Step, on_route: Sequence[str]

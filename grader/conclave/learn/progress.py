@@ -19,13 +19,14 @@ import shlex
 from typing import (Collection, Dict, List, Mapping, NamedTuple, Optional,
                     Sequence, Set)
 
+from basics import lab_names
 from basics.atomic import replace_file
 
 from ..common import contents
 from ..course import guidance, inputs, self_study, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..submissions.build import build_word
-from . import route
+from . import _bookmark, route
 from .code import LabCode, digest
 from .route import Step
 
@@ -50,6 +51,16 @@ class Progress:
     def __init__(self, root: pathlib.Path, submission: pathlib.Path,
                  plan: CourseFile, wanted: str = ""):
         self.root, self.submission, self.plan = root, submission, plan
+        top = root if submission == root / "labs" else submission
+        self._history = top / _bookmark.DIRECTORY
+        self._bookmark = _bookmark.read(self._history)
+        self._start = ""  # the lab of `make workspace FROM=`
+        with contextlib.suppress(OSError, ValueError):
+            self._start = lab_names.name_of(
+                (submission / self_study._START).read_text().strip())
+        unassigned = self._start \
+            if plan.labs and self._start not in plan.labs else ""
+        wanted = wanted or self._bookmark.named_lab or unassigned
         self.itinerary = route.itinerary_of(root, submission, plan, wanted)
         self.steps = route.steps(self.itinerary, submission)
         self.is_staged = self.itinerary.is_staged
@@ -127,7 +138,8 @@ class Progress:
 
     def must_be_shown(self, step: Step) -> bool:
         """Whether a step offers something even if its check passes: a text
-        that is the whole task, a chapter's opening, or a milestone."""
+        that is the whole task, a chapter's opening, or a milestone. It is
+        kept for scripts."""
         return not step.task.code or self.opens_chapter(step) or \
             bool(step.milestone)
 
@@ -198,15 +210,31 @@ class Progress:
             self._opened = step.id, self._own_code(step)
             self._save()
 
+    def _mark(self, step: Step, chosen_lab: str) -> None:
+        """Stores the student's place, with what reveals later edits."""
+        bookmark = _bookmark.Bookmark(
+            step.id, step.lab if step.lab == self.itinerary.wanted else "",
+            chosen_lab, self._work())
+        if bookmark != self._bookmark:
+            self._bookmark = bookmark
+            _bookmark.write(self._history, bookmark)
+
+    def _work(self) -> Dict[str, str]:
+        return {folder: digest(self.code(folder)._work)
+                for folder in self._by_lab if self.code(folder).is_started}
+
+    def _is_edited_since_opened(self, step: Step) -> bool:
+        task, before = self._opened
+        return task == step.id and before != self._own_code(step)
+
     def is_started(self, step: Step) -> bool:
         """Whether the student has tried a task, and wants to see a failure."""
         code = self.code(step.folder)
-        task, before = self._opened
         return code.is_started and (
             not step.task.code or step.task.optional
             or code.has_edited(step.new_code)
             or self.verdict(step).has_ever_passed
-            or task == step.id and before != self._own_code(step)
+            or self._is_edited_since_opened(step)
             or self.may_be_written(step) and self._is_rest_written(step))
 
     def _is_rest_written(self, step: Step) -> bool:

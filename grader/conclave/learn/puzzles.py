@@ -278,7 +278,7 @@ class Puzzles:
         if line is None or not self._is_starting:
             return ""
         text = line.decode(errors="replace").strip()
-        address = re.search(r"http://\S+", text)
+        address = re.search(r"https?://\S+", text)
         self._is_starting = False
         return f"{programs.browse(address[0])} (or run: {self._command})" \
             if address else text or "The playground did not start."

@@ -1,7 +1,18 @@
-"""The names that kit 1.12 had here. next_step.py has their code."""
+"""The names that kit 1.12 had here, which are kept for scripts."""
+
+from typing import List, Set
 
 from . import next_step
+from .progress import Progress
+from .route import Step
 
-ordered = next_step._resumed
-extras_in_progress = next_step._extras_in_progress
 is_past_the_course = next_step.is_past_the_course
+
+
+def ordered(progress: Progress) -> List[Step]:
+    return list(dict.fromkeys(next_step.candidates(progress) + progress.steps))
+
+
+def extras_in_progress(progress: Progress) -> Set[str]:
+    place = next_step._place(progress)
+    return {place.lab} if place.is_extra else set()

@@ -228,9 +228,11 @@ class Designs(WithLabs):
                     shown.append(session.step.id)
                 self.assertIn(f"({count}/", text(screen.header(session)))
                 self.assertEqual(session.step.id, order[count])
-                self.assertLessEqual(set(shown[:-1]),
-                                     {"election/7", "replication/7b",
-                                      "replication/11"})
+                if scope is order:
+                    self.assertEqual(shown, [])
+                else:
+                    end = min(count, len(ids(ELECTION)))
+                    self.assertEqual(shown[:end - 1], order[1:end])
 
     def test_a_grade_names_the_step_after_the_one_that_passed(self):
         self.use_own_design()
