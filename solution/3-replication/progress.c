@@ -85,7 +85,7 @@ uint64_t progress_next(int id)
 bool progress_is_sure(int id)
 {
     // BEGIN SOLUTION:
-    // | /* Your code here, with Task 10a. */
+    // | /* Your code here, with step replication/spare-peer. */
     // | return true;
     return followers[id].state == REPLICATE;
     // END SOLUTION
@@ -94,7 +94,7 @@ bool progress_is_sure(int id)
 bool progress_asks(int id)
 {
     // BEGIN SOLUTION:
-    // | /* Your code here, with Task 9a. */
+    // | /* Your code here, with step replication/repair-at-once. */
     // | return false;
     return followers[id].state == PROBE && followers[id].in_epoch == 0;
     // END SOLUTION
