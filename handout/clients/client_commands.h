@@ -18,6 +18,9 @@ void client_put_line(struct buf *out, const char *format, ...)
 /* The same of a connection, as CLIENT LIST has it; lines is a struct buf. */
 void client_put_facts(struct client *client, void *lines);
 
+/* Set by an app that has subscriptions, which change the reply to PING. */
+extern bool (*conclave_is_subscribed)(const struct client *client);
+
 /* Registers them: client_commands.c, which calls the others. */
 void client_commands_start(void);
 void client_profile_start(void);

@@ -1,6 +1,7 @@
 """The provided code of lab 15, in the simulator and on real sockets."""
 
 import asyncio
+import importlib.util
 import pathlib
 import shutil
 import socket
@@ -8,10 +9,13 @@ import tempfile
 import unittest
 
 from conclave import RespError, test
+from conclave.common import ports
 from conclave.common.resp import encode_command
 from conclave.engine import trial
+from machines import Machines
 from paths import ROOT
 from sim_world import BUILD, World, holds, make, real_node, reference
+from store_client import wait_until
 
 SLOW = 7
 SUBSCRIBED = [b"subscribe", b"servers", 1]
@@ -95,7 +99,21 @@ async def partly_sent(c):
         encode_command("ECHO", filler) + encode_command("SCRIPT", 2, 80))
     same(c, [await client.reply(), await client.reply()], [filler, b"OK"])
     same(c, await client.cmd("PING"), message("up 2:80"))
-    same(c, await client.reply(), b"PONG")
+    same(c, await client.reply(), [b"pong", b""])
+
+
+@test("Only a subscriber's PING gets an array", points=1, nodes=1)
+async def pings(c):
+    same(c, await c.cmd(1, "PING"), b"PONG")
+    for ending in "UNSUBSCRIBE", "RESET":
+        client = await subscriber(c)
+        same(c, await client.cmd("PING", "hi"), [b"pong", b"hi"])
+        await client.cmd(ending)
+        same(c, await client.cmd("PING", "hi"), b"hi")
+    await client.send(
+        b"PING\r\nSUBSCRIBE servers\r\nPING\r\nUNSUBSCRIBE\r\nPING\r\n")
+    replies = [await client.reply() for _ in range(5)]
+    same(c, replies[::2], [b"PONG", [b"pong", b""], b"PONG"])
 
 
 @test("A message never overtakes a reply", points=1, nodes=2)
@@ -160,7 +178,7 @@ async def unread_socket(c):
 class Commands(unittest.TestCase):
     def test_in_the_simulator(self):
         for scenario in (bad_commands, roster_commands, resubscribes,
-                         partly_sent, after_replies):
+                         partly_sent, pings, after_replies):
             with self.subTest(scenario.__name__):
                 holds(self, "discovery", scenario, [1])
 
@@ -169,10 +187,31 @@ class Commands(unittest.TestCase):
         self.addCleanup(world.close)
         world("start", 1)
         client = world("connect", 1, "resp")[0]
-        world("send", client, b"HELLO 3\r\nSUBSCRIBE servers\r\n".hex())
+        world("send", client,
+              b"HELLO 3\r\nSUBSCRIBE servers\r\nPING\r\n".hex())
         world.run(100)
-        self.assertIn(b">3\r\n$7\r\nmessage".hex(),
-                      "".join(line[3] for line in world.of("C")))
+        replies = "".join(line[3] for line in world.of("C"))
+        self.assertIn(b">3\r\n$7\r\nmessage".hex(), replies)
+        self.assertIn(b"+PONG".hex(), replies)
+
+    @unittest.skipUnless(importlib.util.find_spec("redis"),
+                         "redis-py is not installed")
+    def test_the_health_checks_of_redis_py(self):
+        import redis
+
+        machines = Machines(self, real_node("discovery"),
+                            "node 1 listen= client=")
+        machines.start(1)
+        # With this interval, a health check precedes every read.
+        client = redis.Redis(ports.HOST, machines.clients[1],
+                             health_check_interval=1e-9)
+        with client.pubsub(ignore_subscribe_messages=True) as feed:
+            feed.subscribe("servers")
+            for port, text in enumerate((b"list", b"up 2:1", b"up 2:2"), 1):
+                heard = wait_until(lambda: feed.get_message(timeout=1),
+                                   "a message arrives")
+                self.assertEqual(heard["data"], text)
+                machines.ask(1, "SCRIPT", 2, port)
 
     def run_real(self, scenario):
         result = asyncio.run(

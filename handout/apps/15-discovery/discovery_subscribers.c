@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client_commands.h"
 #include "client_open.h"
 #include "client_table.h"
 #include "co.h"
@@ -80,6 +81,13 @@ static struct connection *connection_of(struct client *client)
         client->profile.drop = drop_connection;
     }
     return client->profile.kept;
+}
+
+static bool is_subscribed(const struct client *client)
+{
+    const struct connection *connection = client->profile.kept;
+
+    return connection && connection->subscriber;
 }
 
 /* Writes the first two of a notification's three items. */
@@ -271,6 +279,7 @@ static void list_heard(struct client_request *request)
 
 void conclave_subscribers_start(void)
 {
+    conclave_is_subscribed = is_subscribed;
     client_offer_command("SUBSCRIBE", 2, 2, subscribe);
     client_offer_command("UNSUBSCRIBE", 1, 2, unsubscribe);
     client_offer_command("SUBSCRIBERS", 1, 1, count_subscribers);
