@@ -15,6 +15,7 @@
 #include "app.h"
 #include "client_commands.h"
 #include "client_health.h"
+#include "conclave_config.h"
 #include "node.h"
 
 /* ---- Addresses and slots --------------------------------------------------- */
@@ -264,6 +265,21 @@ static void put_nodes(struct client_request *request,
     buf_free(&lines);
 }
 
+static int count_vacant_voters(int group)
+{
+    const struct config *config = node_directory();
+    int count = 0;
+
+    for (int i = 0; i < config->node_count; i++) {
+        const struct config_node *node = &config->nodes[i];
+
+        if (node->group == group && conclave_is_vacant(node) &&
+            conclave_is_voter(node))
+            count++;
+    }
+    return count;
+}
+
 /* Whether a group can serve, as far as this node knows. */
 static bool is_serving(int group)
 {
@@ -281,7 +297,7 @@ static bool is_serving(int group)
     }
     for (int i = 0; i < count; i++)
         up += !health.peers[members[i]->id].is_down;
-    return up > count / 2;
+    return up > (count + count_vacant_voters(group)) / 2;
 }
 
 static void put_state(struct client_request *request)

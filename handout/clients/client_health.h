@@ -30,7 +30,11 @@ extern void (*client_health_source)(struct client_health *health);
 /* The current state. Does not suspend. */
 struct client_health client_health(void);
 
-/* Whether clients are told about a node: voters and the leader are listed. */
+/* Whether a node has a vote in its group, as far as this node knows. */
+bool conclave_is_voter(const struct config_node *node);
+
+/* Whether clients are told about a node: voters and the leader are listed, unless
+ * they are vacant. */
 bool client_is_listed(const struct config_node *node);
 
 /* A node's id in the form that Redis uses. */

@@ -11,6 +11,7 @@
 #include "boot_recall.h"
 #include "client_table.h"
 #include "co.h"
+#include "conclave_config.h"
 #include "disk_room.h"
 #include "election.h"
 #include "elective.h"
@@ -38,6 +39,24 @@ static void require_opened(const char *function, int outcome)
                    function, outcome_name(outcome));
 }
 
+/* A node without a vote may not have learned of the latest removals yet. */
+static void log_voters(void)
+{
+    const struct config *config = node_config();
+    uint32_t voters = members_voters();
+
+    LOG("raft", "nodes with a vote: %d", members_count(voters));
+    if (!members_has(voters, node_id()))
+        return;
+    for (int i = 0; i < config->node_count; i++)
+        if (conclave_is_vacant(&config->nodes[i]) &&
+            members_has(voters, config->nodes[i].id))
+            LOG("raft",
+                "node %d is vacant, but counts as a voter that is down; "
+                "a new cluster reserves ids with 'spare vacant'",
+                config->nodes[i].id);
+}
+
 extern uint64_t (*conclave_log_base)(void); /* in machine.c */
 
 /* Everything that has to wait for the disk. */
@@ -52,7 +71,7 @@ static void boot(void *arg)
         node_task_done();
         return;
     }
-    LOG("raft", "nodes with a vote: %d", members_count(members_voters()));
+    log_voters();
     raft_tell_stored();
     disk_room_start();
     prevote_start();

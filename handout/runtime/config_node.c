@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "conclave_config.h"
 #include "config_parser.h"
 #include "config_suggest.h"
 #include "outcome.h"
@@ -34,6 +35,18 @@ static int read_address(const struct config_parser *parser, struct bytes word,
     memcpy(address, word.data, word.len);
     address[word.len] = '\0';
     return OK;
+}
+
+int conclave_read_address(struct bytes word, char address[MAX_ADDRESS_BYTES])
+{
+    char error[MAX_CONFIG_ERROR];
+    struct config_parser parser = {.error = error};
+
+    for (size_t i = 0; i < word.len; i++)
+        if (word.data[i] <= ' ')
+            return BAD_BYTES;
+    address[0] = '\0';
+    return read_address(&parser, word, "dial", address);
 }
 
 /* "1,1,3": the terms of the entries that the node's log starts with. */
@@ -108,10 +121,12 @@ static void add_node(struct config *config, const struct config_node *node)
 static int refuse_node_key(const struct config_parser *parser, struct bytes key,
                            bool has_value)
 {
-    static const char *const keys[] = {"listen",   "dial",  "client", "text",
-                                       "announce", "group", "log",    "spare"};
+    static const char *const keys[] = {"listen", "dial",     "client",
+                                       "text",   "announce", "group",
+                                       "log",    "spare",    "vacant"};
     const char *nearest = config_suggest(key, keys, sizeof keys / sizeof *keys);
-    bool is_spare = nearest && strcmp(nearest, "spare") == 0;
+    bool is_flag = nearest && (strcmp(nearest, "spare") == 0 ||
+                               strcmp(nearest, "vacant") == 0);
 
     if (config_is_comment_mark(key))
         return config_refuse_comment(parser);
@@ -122,17 +137,18 @@ static int refuse_node_key(const struct config_parser *parser, struct bytes key,
                              nearest);
     if (nearest)
         return config_refuse(parser, "unknown key '%.*s'; did you mean %s%s?",
-                             SHOWN(key), nearest, is_spare ? "" : "=");
+                             SHOWN(key), nearest, is_flag ? "" : "=");
     return config_refuse(
         parser,
         "unknown key '%.*s'; a node's line takes listen=, dial=, "
-        "client=, text=, announce=, group=, log= and spare",
+        "client=, text=, announce=, group=, log=, spare and vacant",
         SHOWN(key));
 }
 
 int config_read_node(const struct config_parser *parser, struct bytes line)
 {
     struct config_node node = {.group = 1};
+    bool is_vacant = false;
 
     int outcome = read_id(parser, config_next_word(&line), &node.id);
     while (outcome == OK) {
@@ -144,6 +160,8 @@ int config_read_node(const struct config_parser *parser, struct bytes line)
                                        : bytes_text("");
         if (word_is(key, "spare") && !has_value)
             node.is_spare = true;
+        else if (word_is(key, "vacant") && !has_value)
+            is_vacant = true;
         else if (!has_value)
             outcome = refuse_node_key(parser, key, has_value);
         else if (word_is(key, "listen"))
@@ -165,7 +183,11 @@ int config_read_node(const struct config_parser *parser, struct bytes line)
     }
     if (outcome != OK)
         return outcome;
-    if (!node.listen[0] || !node.client[0])
+    if (is_vacant && (node.listen[0] || node.dial[0] || node.client[0] ||
+                      node.text[0] || node.announce[0]))
+        return config_refuse(parser, "node %d has an address; remove 'vacant'",
+                             node.id);
+    if (!is_vacant && (!node.listen[0] || !node.client[0]))
         return config_refuse(parser, "node %d has no address for %s; add %s",
                              node.id, node.listen[0] ? "clients" : "peers",
                              node.listen[0] ? "client=host:port"

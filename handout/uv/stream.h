@@ -61,6 +61,13 @@ void dial_judge(const struct stream *stream);
 /* dial.c: the next dial looks the name up again, and takes its next address. */
 void dial_forget_address(struct peer *peer);
 
+/* dial.c: abandons the dials and the lookup in flight, and dials at once. */
+void conclave_dial_again(struct peer *peer);
+
+/* dial.c: how the latest connection to a peer has failed. One that has neither
+ * failed nor been answered counts as timed out. */
+const char *conclave_dial_problem(const struct peer *peer);
+
 /* dial.c: the result of a peer's lookup. */
 lookup_done_fn dial_on_found;
 

@@ -67,7 +67,10 @@ static void the_usual_commands(void)
                "0000000000000000000000000000000000000003\r\n");
     fake_leader_is(NO_NODE);
     CHECK_TEXT(fake_client_asks(1, "COMMAND DOCS\r\n"), "*0\r\n");
-    CHECK_TEXT(fake_client_asks(1, "COMMAND COUNT\r\n"), ":23\r\n");
+    CHECK_TEXT(fake_client_asks(1, "COMMAND COUNT\r\n"), ":24\r\n");
+    CHECK_TEXT(fake_client_asks(1, "RELOADPEERS\r\n"),
+               "-ERR addresses cannot change in tests or in the demo; "
+               "start the nodes by hand\r\n");
     CHECK_TEXT(fake_client_asks(1, "CLIENT SETINFO LIB-NAME x\r\n"), "+OK\r\n");
     CHECK_TEXT(fake_client_asks(1, "CLIENT GETNAME\r\n"), "$-1\r\n");
     CHECK_TEXT(fake_client_asks(1, "CLIENT SETNAME me\r\nCLIENT GETNAME\r\n"),

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "conclave_config.h"
 #include "outcome.h"
 #include "selftest.h"
 
@@ -193,6 +194,19 @@ static const struct {
      "configuration, line 1: listen= has 302 bytes; the limit is 271"},
     {"node 1 listen=h:1 client=h:2 announce=h\n",
      "configuration, line 1: announce=h is not an address;"},
+    {"node 1 vacant listen=h:1\n",
+     "configuration, line 1: node 1 has an address; remove 'vacant'"},
+    {"node 1 vacant dial=h:1\n",
+     "configuration, line 1: node 1 has an address; remove 'vacant'"},
+    {"node 1 vacant client=h:1\n",
+     "configuration, line 1: node 1 has an address; remove 'vacant'"},
+    {"node 1 vacant text=h:1\n",
+     "configuration, line 1: node 1 has an address; remove 'vacant'"},
+    {"node 1 vacant announce=h:1\n",
+     "configuration, line 1: node 1 has an address; remove 'vacant'"},
+    {"node 1 vacant=1\n", "configuration, line 1: vacant takes no value"},
+    {"node 1 vacnt\n",
+     "configuration, line 1: unknown key 'vacnt'; did you mean vacant?"},
     {"node 1 at=h:1\n", "configuration, line 1: unknown key 'at';"},
     {"node 1 listen=h:1 client=h:2 log=1,3,2\n",
      "configuration, line 1: log= contains '2'; terms must"},
@@ -231,6 +245,71 @@ static void sentences(void)
         const char *says = verdict(bad[i].text);
         if (strncmp(says, bad[i].says, strlen(bad[i].says)) != 0)
             CHECK_TEXT(says, bad[i].says);
+    }
+}
+
+#define RUNNING "cluster 7\n" NODE1 "node 2 spare vacant\n"
+
+static const char *reread(const char *text)
+{
+    static struct config fresh;
+
+    return conclave_config_reread(text, &config, &fresh, error) == OK ? ""
+                                                                      : error;
+}
+
+static void rereading(void)
+{
+    static const char *const refused[][2] = {
+        {RUNNING "colour 1\n", ", line 4: unknown key"},
+        {"# cluster 7\r\ncluster=8\r\n",
+         ", line 2: the file must say 'cluster 7'"},
+        {RUNNING "node 0 spare vacant\n", ", line 4: node 0 was not listed"},
+        {"cluster 7\n" NODE1, "configuration: the line of node 2 is missing"},
+        {"cluster 7\nnode 2 vacant\n",
+         ", line 2: only the addresses of node 2 can change; keep 'spare'"},
+        {"cluster 7\nnode 1 spare vacant\n", "remove 'spare'"},
+        {"cluster 7\nnode 1 group=2 vacant\n", "keep group=1"},
+        {"cluster 7\n" NODE1 "node 2 spare listen=h:1 client=h:4\n",
+         ", line 2 and line 3: listen= of node 1"},
+        {"cluster 7\n" NODE1 "node 2 spare listen=h:4 client=h:4\n",
+         ", line 3: listen= of node 2"},
+        {RUNNING "heartbeat_ms 76\n", ", line 4: heartbeat_ms is 76"},
+        {RUNNING "election_max_ms 9\n", ", line 4: election_min_ms is 150"},
+        {RUNNING "rpc_timeout_ms 50\n", ", line 4: rpc_timeout_ms is 50"},
+        {RUNNING "pre_vote 1\nrpc_timeout_ms 101\n",
+         ", line 5: rpc_timeout_ms"},
+    };
+
+    CHECK_TEXT(verdict(RUNNING), "");
+    CHECK_TEXT(
+        reread("node 2 spare listen=h:1 client=h:2\nnode 1 vacant\ncluster 7"),
+        "");
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
+        if (!strstr(reread(refused[i][0]), refused[i][1]))
+            CHECK_TEXT(reread(refused[i][0]), refused[i][1]);
+}
+
+/* One byte changes, so an error names that byte's line, unless a comment hides it. */
+static void rereading_corrupted_files(void)
+{
+    static const char likely[] = "\r #=:,03x\377";
+
+    CHECK_TEXT(verdict(RUNNING), "");
+    for (int i = 0; i < 3000; i++) {
+        char text[] = RUNNING;
+        char place[24];
+        size_t at = selftest_random(sizeof text - 1);
+        int line = 1;
+
+        for (size_t before = 0; before < at; before++)
+            if (text[before] == '\n')
+                line++;
+        text[at] = likely[selftest_random(sizeof likely - 1)];
+        snprintf(place, sizeof place, "line %d:", line);
+        const char *says = reread(text);
+        if (says[0] && !strstr(says, place) && text[at] != '#')
+            CHECK_TEXT(says, place);
     }
 }
 
@@ -289,6 +368,8 @@ int main(void)
     TEST("a node sees the nodes of its group", groups);
     TEST("a node can be marked as a spare", spares);
     TEST("each invalid setting has a specific error message", sentences);
+    TEST("a second reading may change only addresses", rereading);
+    TEST("a second reading names a corrupted line", rereading_corrupted_files);
     TEST("limits hold", limits);
     TEST("randomly corrupted input is handled safely",
          stirred_bytes_do_no_harm);

@@ -28,7 +28,7 @@ __attribute__((weak)) int await_groups_leave(uint32_t groups)
 /*
  * Returns a group that a change may need but that does not answer, or NO_GROUP.
  * Any serving group may have to give or receive a shard, and a map that cannot be
- * finished blocks all later ones.
+ * finished blocks all later ones. Without `pre_vote`, only a vacant group is silent.
  */
 static int await_silent_group(uint32_t joining)
 {
@@ -36,11 +36,14 @@ static int await_silent_group(uint32_t joining)
     uint64_t version;
     uint32_t needed = joining;
 
-    if (!await_conclave_group_is_up(MAP_GROUP) ||
-        await_map(&map, &version) != OK)
-        return MAP_GROUP;
-    for (int shard = 0; shard < SHARDS; shard++)
-        needed |= UINT32_C(1) << map.from[shard] | UINT32_C(1) << map.to[shard];
+    if (node_config()->pre_vote) {
+        if (!await_conclave_group_is_up(MAP_GROUP) ||
+            await_map(&map, &version) != OK)
+            return MAP_GROUP;
+        for (int shard = 0; shard < SHARDS; shard++)
+            needed |= UINT32_C(1) << map.from[shard] | UINT32_C(1)
+                                                           << map.to[shard];
+    }
     for (int group = 1; group <= MAX_NODES; group++)
         if ((needed >> group & 1) != 0 && !await_conclave_group_is_up(group))
             return group;
@@ -49,9 +52,7 @@ static int await_silent_group(uint32_t joining)
 
 static void await_change(bool is_join, uint32_t groups, struct buf *out)
 {
-    int silent = node_config()->pre_vote
-                     ? await_silent_group(is_join ? groups : 0)
-                     : NO_GROUP;
+    int silent = await_silent_group(is_join ? groups : 0);
 
     if (silent != NO_GROUP) {
         conclave_put_unanswered(out, silent);

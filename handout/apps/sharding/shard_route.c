@@ -11,6 +11,7 @@
 #include "app.h"
 #include "client_cluster.h"
 #include "client_health.h"
+#include "conclave_config.h"
 #include "kv_ask.h"
 #include "kv_clock.h"
 #include "node.h"
@@ -29,6 +30,11 @@ static int own_group(void)
     return config_find(node_config(), node_id())->group;
 }
 
+static bool has_address(int group)
+{
+    return is_group(group) && !conclave_is_vacant(group_leader(group));
+}
+
 /* Where a group's clients are sent. The last known leader may have died since;
  * any node of its group that is up knows better. */
 static const struct config_node *contact_of(int group)
@@ -40,7 +46,8 @@ static const struct config_node *contact_of(int group)
         return leader;
     struct client_health health = client_health();
     for (int i = 0; i < all->node_count; i++)
-        if (health.peers[leader->id].is_down && all->nodes[i].group == group)
+        if (health.peers[leader->id].is_down && all->nodes[i].group == group &&
+            !conclave_is_vacant(&all->nodes[i]))
             leader = &all->nodes[i];
     return leader;
 }
@@ -125,7 +132,7 @@ static void put_elsewhere(const struct kv_ask *ask, struct buf *out)
     refresh_map();
     if (is_moving || group == 0 || group == own_group()) {
         resp_error(out, "TRYAGAIN the key's shard is being moved");
-    } else if (is_group(group)) {
+    } else if (has_address(group)) {
         client_put_moved(out, contact_of(group), ask->argv[ask->word->keys[0]]);
     } else {
         kv_below.silent_group = group;
@@ -141,7 +148,7 @@ static int ranges(struct client_range found[], int room)
 
     for (int i = 0; i < SHARDS; i++) {
         int last = (i + 1) * (CLIENT_SLOTS / SHARDS) - 1;
-        if (!is_group(map->to[i]))
+        if (!has_address(map->to[i]))
             continue;
         if (count > 0 && map->to[i] == map->to[i - 1]) {
             found[count - 1].last = last;

@@ -9,6 +9,7 @@
 
 #include "app.h"
 #include "co.h"
+#include "conclave_config.h"
 #include "kv_ask.h"
 #include "node.h"
 #include "raft.h"
@@ -110,7 +111,8 @@ static int find_old_node(void)
     const struct config *group = node_config();
 
     for (int i = 0; i < group->node_count && !is_upgraded; i++)
-        if (!is_new(group->nodes[i].id))
+        if (!is_new(group->nodes[i].id) &&
+            !conclave_is_vacant(&group->nodes[i]))
             return group->nodes[i].id;
     return NO_NODE;
 }

@@ -12,6 +12,7 @@
 
 #include "app.h"
 #include "co.h"
+#include "conclave_config.h"
 #include "retry.h"
 #include "sharding_app.h"
 #include "txn_room.h"
@@ -138,7 +139,7 @@ bool txn_lanes_are_enabled(void)
     const struct config *all = node_directory();
 
     for (int i = 0; i < all->node_count && !is_enabled; i++)
-        if (!supports[all->nodes[i].id])
+        if (!supports[all->nodes[i].id] && !conclave_is_vacant(&all->nodes[i]))
             return false;
     is_enabled = true;
     return true;

@@ -1,0 +1,134 @@
+"""GROUP.ADDAT gives an address to a vacant id of lab 1, and to nothing else."""
+
+import os
+import signal
+import socket
+import subprocess
+import unittest
+
+from conclave.common import ports
+from machines import Machines
+from sim_world import real_node
+from store_client import Store, wait_until
+
+SLOW = 5
+CONFIG = "node 1 listen= client=\nnode 2 listen= client=\nnode 4 vacant"
+# Only 127.0.0.1 and "slow.test" exist. The latter waits for the file $GATE.
+RESOLVER = """#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <netdb.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+int getaddrinfo(const char *name, const char *port,
+                const struct addrinfo *hints, struct addrinfo **found)
+{
+    __typeof__(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
+    int is_slow = strcmp(name, "slow.test") == 0;
+    while (is_slow && access(getenv("GATE"), F_OK) != 0)
+        usleep(1000);
+    if (!is_slow && strcmp(name, "127.0.0.1") != 0)
+        return EAI_NONAME;
+    return real("127.0.0.1", port, hints, found);
+}
+"""
+
+
+class AddByAddress(unittest.TestCase):
+    def setUp(self):
+        self.machines = Machines(self, real_node("rpc"), CONFIG)
+
+    def ask(self, *words):
+        return self.machines.ask(1, *words)
+
+    def start_member(self):
+        self.machines.edit("node 4 listen= client=")
+        self.machines.start(4)
+        return self.machines.address(4, "listen")
+
+    def wait_for_reply(self, address, ending):
+        """Any attempt may time out on a busy machine."""
+        wait_until(
+            lambda: self.ask("GROUP.ADDAT", 4, address).endswith(ending),
+            f"the reply ends with {ending!r}")
+
+    def wait_for_echo(self):
+        wait_until(
+            lambda: self.ask("GROUP.ALL", "echo", "hi")[:2] == ["YES", 1],
+            "the member answers")
+
+    def listener(self):
+        server = socket.create_server((ports.HOST, 0))
+        self.addCleanup(server.close)
+        return server, ports.address(server.getsockname()[1])
+
+    def test_a_member_joins_and_moves(self):
+        self.machines.start(1)
+        for _ in range(2):
+            self.wait_for_reply(self.start_member(), "+OK")
+            self.assertEqual(self.ask("RELOADPEERS"), "+OK")
+            self.wait_for_echo()
+            self.machines.stop(4)
+
+    def test_a_failure_names_its_cause_and_keeps_the_former_address(self):
+        self.machines.start(1, 2)
+        address = self.start_member()
+        self.wait_for_reply(address, "+OK")
+        self.wait_for_reply(self.machines.free_address(), "was refused")
+        self.wait_for_reply(self.machines.address(2, "listen"),
+                            "was closed by the other side")
+        self.wait_for_reply(self.listener()[1], "the connection timed out")
+        self.wait_for_echo()
+        self.machines.processes[4].send_signal(signal.SIGSTOP)
+        self.wait_for_reply(address, "timed out")
+
+    def test_only_a_vacant_id_takes_an_address(self):
+        self.machines.start(1)
+        free = self.machines.free_address()
+        for node, address, cause in (
+                (1, free, "not vacant"), (2, free, "not vacant"),
+                (3, free, "has no node 3"), (16, free, "15"),
+                (4, "127.0.0.1", "host:port"), (4, "", "host:port"),
+                (4, "127.0.0.1:65536", "host:port"),
+                (4, f"{free}\0:1", "host:port")):
+            self.assertRegex(self.ask("GROUP.ADDAT", node, address),
+                             f"^-ERR .*{cause}")
+        self.assertNotIn("is now at", self.machines.output(1))
+        self.ask("GROUP.ADD", 4)
+        self.assertEqual(self.ask("GROUP.MEMBERS"), [])
+        self.assertIn("node 4 was not added: its id is vacant",
+                      self.machines.output(1))
+
+    def test_the_file_wins_over_an_addition_in_progress(self):
+        self.machines.start(1)
+        self.machines.edit("node 4 listen= client=")
+        self.machines.copy_file(1)
+        add = "GROUP.ADDAT", 4, self.machines.free_address()
+        with Store(self.machines.clients[1]) as store:
+            replies = store.pipeline(add, add, ["RELOADPEERS"])
+        self.assertRegex(replies[1], "^-BUSY")
+        self.machines.start(4)
+        wait_until(lambda: self.ask("GROUP.ADD", 4) == "+OK", "node 4 joins")
+
+    def test_the_lookup_of_a_former_address_is_discarded(self):
+        library = self.machines.where / "resolver.so"
+        gate = self.machines.where / "gate"
+        subprocess.run([*os.environ.get("CC", "cc").split(), "-shared",
+                        "-fPIC", "-o", library, "-xc", "-", "-ldl"],
+                       input=RESOLVER, text=True, check=True)
+        self.machines.start(
+            1, under=("env", f"LD_PRELOAD={library}", f"GATE={gate}"))
+        self.wait_for_reply("unknown.test:1", "the host name is unknown")
+        former, address = self.listener()
+        self.wait_for_reply(address.replace(ports.HOST, "slow.test"),
+                            "timed out")
+        gate.touch()
+        self.wait_for_reply(self.start_member(), "+OK")
+        former.setblocking(False)
+        self.assertRaises(BlockingIOError, former.accept)
+
+    def test_graded_traffic_cannot_leave_the_proxy(self):
+        self.machines.start(1, options=("--incarnation", 1))
+        for words in (["GROUP.ADDAT", 4, self.machines.free_address()],
+                      ["RELOADPEERS"]):
+            self.assertRegex(self.ask(*words), "^-ERR addresses cannot change")
