@@ -41,7 +41,13 @@ static void ask_next(void *arg)
 bool await_voters_agree(bool (*await_one)(int peer, uint64_t value),
                         uint64_t value)
 {
-    uint32_t voters = members_voters();
+    return await_conclave_majority(members_voters(), await_one, value);
+}
+
+bool await_conclave_majority(uint32_t voters,
+                             bool (*await_one)(int peer, uint64_t value),
+                             uint64_t value)
+{
     uint32_t others = voters & ~(UINT32_C(1) << node_id());
     int count = members_count(voters);
     struct round *round = malloc(sizeof *round);

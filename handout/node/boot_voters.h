@@ -17,6 +17,11 @@
 bool await_voters_agree(bool (*await_one)(int peer, uint64_t value),
                         uint64_t value);
 
+/* The same for any set of nodes that is not empty. */
+bool await_conclave_majority(uint32_t voters,
+                             bool (*await_one)(int peer, uint64_t value),
+                             uint64_t value);
+
 /* The term of an AppendEntries or InstallSnapshot request; 0 for any other. */
 uint64_t voters_leader_term(const struct rpc_request *request);
 

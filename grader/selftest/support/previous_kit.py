@@ -51,6 +51,10 @@ def previous_node(lab):
     return _build(COMMIT, f"node-{lab}") / "labs" / f"node-{lab}"
 
 
+def released_node(kit, lab):
+    return _build(WITH_COURSE_FILES[kit], f"node-{lab}") / f"labs/node-{lab}"
+
+
 def released_simulator(kit):
     """A kit's simulator, and its reference store as a shared object."""
     built = _build(WITH_COURSE_FILES[kit], "sim", "node-kv.so")
