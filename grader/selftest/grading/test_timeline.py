@@ -17,7 +17,7 @@ import unittest
 
 import access
 from browser import Browser
-from conclave import test
+from conclave import Failure, Table, test
 from conclave.course.results import (Grade, LabResult, Run, TestResult)
 from conclave.engine import trial
 from conclave.engine.trial import Trial
@@ -213,13 +213,34 @@ class Trials(unittest.TestCase):
     def tearDown(self):
         shutil.rmtree(self.folder)
 
-    def test_a_failed_trial_has_a_page(self):
-        what = Trial(
-            spec=fails_in_the_end.conclave_test, stack="own",
+    def test_the_page_has_the_table_and_the_time_of_the_failure(self):
+        failure = Failure("yes", "no", table=Table(["node"], [["<b>late"]]))
+
+        @test("It notices late", part="A", points=1, nodes=2)
+        async def notices_late(c):
+            """None."""
+            failure.until_ms = c.now_ms()
+            await c.sleep(50)
+            raise failure
+
+        ended = asyncio.run(trial.run_real(self.trial_of(notices_late)))
+        with Browser() as browser:
+            browser.open((self.folder / ended.page).as_uri())
+            table, time_us = browser.run(
+                "[document.querySelector('#why .state dd').textContent, "
+                "timeline.wrongEvent.time]")
+        self.assertEqual(table, "node\n<b>late")
+        self.assertAlmostEqual(time_us / 1000, failure.until_ms, delta=0.01)
+
+    def trial_of(self, function):
+        return Trial(
+            spec=function.conclave_test, stack="own",
             name="fake/fails", binary=self.folder / "fake_node.py",
             proxy=self.folder / "fake_proxy.py", seed=1, replay="again",
             raft=False, sanitized=False, trace=False, html=self.folder)
-        ended = asyncio.run(trial.run_real(what))
+
+    def test_a_failed_trial_has_a_page(self):
+        ended = asyncio.run(trial.run_real(self.trial_of(fails_in_the_end)))
         self.assertEqual((ended.status, ended.page),
                          ("failed", "fake-fails.html"))
         data = embedded((self.folder / ended.page).read_text("utf-8"))
