@@ -23,6 +23,7 @@ _TABLES_HEIGHT = 492  # beside the ring; more has to be scrolled
 _LEAST_KEYS = 2  # rows that stay, however full the tables are
 _CELL_CHARACTERS = 12  # of a log entry
 _LINE_CHARACTERS = 12  # in a node's box
+_TAG_ROWS = 2
 
 
 class Pictures:
@@ -55,25 +56,17 @@ class Pictures:
         self._is_busy = is_busy
         groups = self._watch.groups
         if len(groups) == 1:
-            name = (
-                "Cluster"
-                if len(scene.ids) <= picture.MAX_RING_NODES
-                else "Tables"
-            )
-            return {
-                name: self._draw(
-                    self._view(scene, scene.ids), scene.ids, requests
-                )
-            }
-        drawn = {
-            "All groups": self._draw(
-                self._groups_view(scene), scene.ids, requests
-            )
-        }
-        for group, ids in groups.items():
-            drawn[f"Group {group}"] = self._draw(
-                self._view(scene, ids), ids, requests
-            )
+            name, first, others = "Cluster", self._view(scene, scene.ids), {}
+        else:
+            name, first = "All groups", self._groups_view(scene)
+            others = {f"Group {group}": ids for group, ids in groups.items()}
+        if scene.overview.timeline:
+            first["timeline"] = scene.overview.timeline
+            if first["has_logs"]:
+                first["has_logs"], others["Logs"] = False, list(scene.ids)
+        drawn = {name: self._draw(first, scene.ids, requests)}
+        for name, ids in others.items():
+            drawn[name] = self._draw(self._view(scene, ids), ids, requests)
         return drawn
 
     def _draw(
@@ -126,6 +119,7 @@ class Pictures:
                 break
         view["has_tables"] = bool(
             view["has_logs"] or view["panels"] or self._watch.lab.commands
+            or "timeline" in view
         )
         # Without a leader, all links may be busy, and labels would overlap.
         most = len(ids) * (len(ids) if self._watch.lab.leader else 2)
@@ -141,6 +135,9 @@ class Pictures:
             for message in self._messages
             if set(message["link"]) <= set(ids)
         ]
+        panels = scene.overview.page_panels
+        if panels is None:
+            panels = scene.overview.panels
         return View(
             nodes=nodes,
             delivered=[],
@@ -152,9 +149,7 @@ class Pictures:
             sides=sides if len(sides) > 1 else [],
             cuts=sorted(scene.faults.having("cut")),
             link_notes=_link_notes(scene, {node: [node] for node in ids}),
-            panels=[
-                [panel.header, *panel.rows] for panel in scene.overview.panels
-            ],
+            panels=[[panel.header, *panel.rows] for panel in panels],
             has_logs=bool(tails),
             is_busy=self._is_busy,
             log_notes=_log_notes(scene, nodes),
@@ -202,6 +197,7 @@ class Pictures:
             role="up" if role == "none" else role,
             term=scene.health[node].term,
             lines=self._lines(scene, node),
+            tags=scene.overview.tags.get(node, [])[:_TAG_ROWS],
             timer=(),
             countdown_us=self._countdown(node, role),
             syncs=None,
@@ -260,7 +256,7 @@ class Pictures:
         view["unit"], view["has_logs"], view["sides"] = "group", False, []
         self._follow_shards(scene)
         if self._shards and not self._is_busy:
-            view["legend"] = "Small boxes: shards. Amber: frozen for a move."
+            view["legend"] = "Small boxes: shards. Circles: frozen ones."
         view["nodes"] = [self._group(scene, group) for group in groups]
         for message in view["messages"]:
             message["link"] = [
@@ -290,7 +286,8 @@ class Pictures:
 
     def _group(self, scene: Scene, group: int) -> NodeView:
         ids, leader = self._watch.groups[group], self._watch.leader(group)
-        up = sum(scene.states[node] == "up" for node in ids)
+        stopped = [node for node in ids if scene.states[node] != "up"]
+        up = len(ids) - len(stopped)
         shards = []
         for shard, is_frozen in sorted(self._shards.get(group, {}).items()):
             source, owner, moved_us = self._moves.get(shard, (0, 0, 0))
@@ -302,7 +299,9 @@ class Pictures:
             role=f"led by node {leader}" if leader else absent,
             style="led" if leader else "waiting" if up else "down",
             term=None,
-            lines=[f"{up} of {len(ids)} nodes up"],
+            lines=[f"node {stopped[0]} is {scene.states[stopped[0]]}"
+                   if len(stopped) == 1 else f"{up} of {len(ids)} nodes up"],
+            tags=scene.overview.group_tags.get(group, [])[:_TAG_ROWS],
             shards=shards,
             timer=(),
             syncs=None,

@@ -82,6 +82,11 @@ class LiveStage:
         return [known[index] for index in sorted(known)
                 if index < tail[0].index] + tail
 
+    def _next_unique(self) -> int:
+        self._cluster.folder._unique += 1
+        self._cluster.folder.save()
+        return self._cluster.folder._unique
+
     def claimed_leader(self) -> int:
         return self._watch.claims()
 

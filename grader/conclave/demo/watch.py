@@ -142,12 +142,16 @@ class Watch:
             return silent
         statuses = list(filter(self.may_send, (["STATUS"], self.lab.details)))
         overviews = list(filter(self.may_send, self.lab.overview_commands))
+        commands: List[Any] = [*statuses, *map(self._with_keys, overviews)]
+        is_complete = len(overviews) == len(self.lab.overview_commands)
+        query = self.overview.query if is_complete else ()
         try:
             replies = await self._lines[node].ask_all(
-                _STATUS_S, [*statuses, *map(self._with_keys, overviews)]
+                _STATUS_S, [*commands, query] if query else commands
             )
         except BROKEN:
             return silent
+        queried, at_s = replies.pop() if query else (), self.pace.now_s()
         status = pairs(replies.pop(0))
         if statuses[1:]:
             details = pairs(replies.pop(0))
@@ -164,14 +168,14 @@ class Watch:
             may_be_given = isinstance(reply, (list, RespError))
             if status and (is_error(reply, "ERR") or not may_be_given):
                 self._give_up(words)
-        if len(replies) == len(self.lab.overview_commands) and all(
-            isinstance(reply, list) for reply in replies
-        ):
+        if is_complete and all(isinstance(reply, list) for reply in replies):
             report = NodeReport(
                 _number(status.get("group")),
                 _number(status.get("applied")),
                 serves,
                 replies,
+                queried if isinstance(queried, list) else (),
+                at_s,
             )
         columns = {}
         for column in self.lab.columns:

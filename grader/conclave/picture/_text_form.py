@@ -17,7 +17,7 @@ def markup(view: View) -> str:
     """An HTML list, with one item on each line."""
     items = [f"<li>{escape(item)}</li>" for item in (
         *(" ".join(_node(view, node)) for node in view["nodes"]),
-        *_panels(view), *_clients(view), *_messages(view))]
+        *_lanes(view), *_panels(view), *_clients(view), *_messages(view))]
     start = '<ul class="text-form" aria-label="The picture as text">'
     return "\n".join([start, *items, "</ul>\n"])
 
@@ -28,6 +28,8 @@ def _named(unit: str, ids: Sequence[object]) -> str:
 
 def _node(view: View, node: NodeView) -> Iterator[str]:
     facts = [node["role"], *node["lines"], node.get("badge", "")]
+    for row in node.get("tags", ()):
+        facts += map(str, row)
     if node["timer"]:
         facts.append(f"times out in {node['timer'][0]} ms")
     if node["syncs"] is not None:
@@ -114,6 +116,15 @@ def _runs(node: NodeView,
             runs.append((first, until, term, command))
             first = until + 1
     return runs
+
+
+def _lanes(view: View) -> Iterator[str]:
+    timeline = view.get("timeline")
+    if timeline:
+        for node in sorted(timeline.bars):
+            bars = [f"{bar.tag} from {bar.from_s:.1f} to {bar.to_s:.1f} s"
+                    for bar in timeline._visible(node)] or ["nothing"]
+            yield f"{timeline.title}, node {node}: {'; '.join(bars)}."
 
 
 def _panels(view: View) -> Iterator[str]:

@@ -14,13 +14,14 @@ import textwrap
 from html import escape
 from typing import Dict, Iterator, List, Sequence, Tuple
 
-from . import _text_form, tables
+from . import _tags, _text_form, tables
 from .shapes import Box, button, path, svg, text
 from .view import MessageView, NodeView, View
 
 _WIDTH = 580
 _TEXT_X = 60  # of a figure's text
 _SIZES = {"node": 120 + 96j, "group": 216 + 144j}  # of a box, by its unit
+_TAG_ROW = 22j
 _SHARD_SIZE = 25 + 26j
 _SHARDS_IN_ROW = 8
 _MOVE_US = 1_200_000  # for a shard to glide to its new group
@@ -42,18 +43,28 @@ def stylesheet() -> str:
     return pathlib.Path(__file__).with_name("picture.css").read_text("utf-8")
 
 
+def _box_size(view: View) -> complex:
+    """A box grows if its lines leave too little room for its tags."""
+    unit, rows = view.get("unit", "node"), 0
+    for node in view["nodes"]:
+        free = 0 if unit == "group" else max(0, 2 - len(node["lines"]))
+        rows = max(rows, len(node.get("tags", ())) - free)
+    return _SIZES[unit] + rows * _TAG_ROW
+
+
 def _height(view: View) -> int:
-    box = _SIZES[view.get("unit", "node")]
-    return 490 if len(view["nodes"]) > 2 else int(box.imag) + 60
+    return 490 if len(view["nodes"]) > 2 else int(_box_size(view).imag) + 60
 
 
 def draw(view: View) -> str:
     """One SVG element or two, which the page arranges to fit, and then the
     text form. A screen reader gets that text instead of the tables."""
-    drawn = ""
     if len(view["nodes"]) <= MAX_RING_NODES:
         drawn = svg(_WIDTH, _height(view), 'class="ring" role="group" '
                     'aria-label="Nodes and messages"', _ring(view))
+    else:
+        drawn = svg(_WIDTH, _height(view), 'class="grid" role="group" '
+                    'aria-label="Nodes"', list(_grid(view)))
     if view["has_tables"]:
         height, parts = tables.draw(view)
         drawn += svg(tables.WIDTH, height,
@@ -80,15 +91,28 @@ def figure(view: View, paragraphs: Sequence[str], css: str) -> str:
     return svg(width, height + 20, 'xmlns="http://www.w3.org/2000/svg"', parts)
 
 
+def _sides(view: View) -> Dict[int, str]:
+    return {node: chr(ord("A") + number)
+            for number, side in enumerate(view["sides"]) for node in side}
+
+
+def _grid(view: View) -> Iterator[str]:
+    """The boxes of more nodes than fit the ring, without their links."""
+    for place, node in enumerate(view["nodes"]):
+        row, column = divmod(place, 3)
+        yield _node(node, complex(100 + 190 * column, 85 + 160 * row),
+                    _sides(view).get(node["id"], ""), view.get("unit", "node"),
+                    complex(176, _box_size(view).imag))
+
+
 def _ring(view: View) -> List[str]:
     unit = view.get("unit", "node")
-    size = _SIZES[unit]
+    size = _box_size(view)
     places = {
         node["id"]: complex(_WIDTH / 2 + (278 - size.real / 2) * at.real,
                             12 + size.imag / 2 + (434 - size.imag) * at.imag)
         for node, at in zip(view["nodes"], _RINGS[len(view["nodes"]) - 1])}
-    sides = {node: chr(ord("A") + number)
-             for number, side in enumerate(view["sides"]) for node in side}
+    sides = _sides(view)
     taken = [Box(at, size) for at in places.values()]
     badges = []
     for node in view["nodes"]:
@@ -104,16 +128,16 @@ def _ring(view: View) -> List[str]:
             (Box(places[one] + (places[other] - places[one]) * share,
                  10 * len(note) + 20j) for share in _SHARES), taken))
         notes.append(text(taken[-1].center, note, "warning small"))
-    arrows, labels = _messages(view["messages"], places, taken, unit)
+    arrows, labels = _messages(view["messages"], places, taken, unit, size)
     legend = view.get("legend", "Dashed: in flight. Solid: delivered.")
     if any(one["timer"] for one in view["nodes"]):
         legend += " Bar: election timer."
     return [*_wires(view, places, sides), *arrows,
             *_dots(view["messages"], places, size), *notes,
-            *(_node(one, places[one["id"]], sides.get(one["id"], ""), unit)
-              for one in view["nodes"]), *badges, *labels,
-            *_countdowns(view["nodes"], places),
-            *_shards(view["nodes"], places),
+            *(_node(one, places[one["id"]], sides.get(one["id"], ""), unit,
+                    size) for one in view["nodes"]), *badges, *labels,
+            *_countdowns(view["nodes"], places, size),
+            *_shards(view["nodes"], places, size),
             text(complex(_WIDTH / 2, _height(view) - 11), legend, "dim small")]
 
 
@@ -145,42 +169,51 @@ def _motion(start: complex, end: complex, left_us: int, due_us: int) -> str:
             f'data-left="{left_us}" data-due="{due_us}"')
 
 
-def _countdowns(nodes: Sequence[NodeView], places: Places) -> Iterator[str]:
+def _countdowns(nodes: Sequence[NodeView], places: Places,
+                size: complex) -> Iterator[str]:
     """The page shrinks them."""
     for node in nodes:
         if node.get("countdown_us"):
             full_us, empty_us = node["countdown_us"]
-            bar = Box(places[node["id"]] + 40.5j, 92 + 7j)
+            bar = Box(places[node["id"]] + size.imag * .5j - 7.5j, 92 + 7j)
             yield bar.rect(3, "countdown-track")
             yield (f'<g class="countdown" data-node-id="{node["id"]}" '
                    f'data-left="{full_us}" data-due="{empty_us}">'
                    f"{bar.rect(3)}</g>")
 
 
-def _shards(nodes: Sequence[NodeView], places: Places) -> Iterator[str]:
+def _shards(nodes: Sequence[NodeView], places: Places,
+            size: complex) -> Iterator[str]:
     """A shard has the same place in every box."""
     for node in nodes:
         center = places[node["id"]]
         for shard in node.get("shards", ()):
             row, column = divmod(shard.number, _SHARDS_IN_ROW)
-            at = center + 22j + complex(
+            at = center + size.imag * .5j - 50j + complex(
                 _SHARD_SIZE.real * (column - (_SHARDS_IN_ROW - 1) / 2),
                 _SHARD_SIZE.imag * row)
             motion = _motion(places[shard.source] - center, 0, shard.moved_us,
                              shard.moved_us + _MOVE_US) if shard.source else ""
+            radius = 12 if shard.is_frozen else 4
             yield (f'<g class="shard{" frozen" if shard.is_frozen else ""}" '
-                   f"{motion}>{Box(at, _SHARD_SIZE - 2 - 2j).rect(4)}"
+                   f"{motion}>{Box(at, _SHARD_SIZE - 2 - 2j).rect(radius)}"
                    f'{text(at, shard.number, "inverse small")}</g>')
 
 
-def _node(node: NodeView, at: complex, side: str, unit: str) -> str:
+def _node(node: NodeView, at: complex, side: str, unit: str,
+          size: complex) -> str:
     lines = [f"{unit.title()} {node['id']}", node["role"], *node["lines"]]
-    size = _SIZES[unit]
+    rows = [row for row in node.get("tags", ()) if row]
     parts = [Box(at, size).rect(14)]
     middle = at - (32j if unit == "group" else 3j)  # above the shards
+    middle -= len(rows) * _TAG_ROW / 2
     parts += [text(middle + 19.5j * (row - (len(lines) - 1) / 2), line, style,
                    int(size.real) // 10) for row, (line, style)
               in enumerate(zip(lines, ("large bold", "role bold", "", "")))]
+    below = middle + 19.5j * len(lines) / 2 + 12j
+    for number, tags in enumerate(rows):
+        parts += _tags.row(tags, below + number * _TAG_ROW, size.real - 8)
+        lines.append(" ".join(str(tag.label) for tag in tags))
     if node["timer"]:
         left_ms, longest_ms = node["timer"]
         start = at - 46 + 40j
@@ -237,17 +270,18 @@ def _labels(messages: Sequence[MessageView]
 
 
 def _messages(messages: Sequence[MessageView], places: Places,
-              taken: List[Box], unit: str) -> Tuple[List[str], List[str]]:
+              taken: List[Box], unit: str, box_size: complex
+              ) -> Tuple[List[str], List[str]]:
     """The arrows and the labels."""
     wanted = list(_labels(messages))
-    ends = {(link[0], link[1]): _arrow(link, places, _SIZES[unit])
+    ends = {(link[0], link[1]): _arrow(link, places, box_size)
             for link, *_ in wanted}
     taken = taken + [Box(end, 14 + 14j) for _, end in ends.values()]
     quiet = {tuple(one["link"]): one for one in messages
              if not one["label"] and tuple(one["link"]) not in ends}
     arrows = []
     for link, message in quiet.items():
-        start, end = _arrow(link, places, _SIZES[unit])
+        start, end = _arrow(link, places, box_size)
         if message["fate"] == "lost":
             arrows += [path("arrow quiet lost", start, end),
                        *_tips("lost", start, end, True)]
@@ -319,4 +353,5 @@ def _arrow(link: Sequence[int], places: Places,
     ahead = (target - source) / abs(target - source)
     edge = 10 + 1 / max(abs(ahead.real) / size.real,
                         abs(ahead.imag) / size.imag) / 2
+    edge = min(edge, abs(target - source) / 2 - 4)  # between close boxes
     return source + ahead * (edge + 12j), target - ahead * (edge - 12j)

@@ -31,6 +31,11 @@ def _width(letter: str) -> int:
     return 11 if letter.islower() or letter.isdigit() else 14
 
 
+def _fits(content: str, room: float) -> bool:
+    """Whether text is still legible if it is condensed to `room` pixels."""
+    return .6 * sum(map(_width, content)) <= room
+
+
 def text(at: complex, content: object, style: str = "", most: int = 99,
          room: int = 0) -> str:
     """Content of more than `most` characters is cut, and gets a tooltip. Text

@@ -1,8 +1,10 @@
-"""What the picture shows of a cluster, as data that JSON can hold."""
+"""What the picture shows of a cluster. JSON can hold all but a lab's tags."""
 
 from __future__ import annotations
 
 from typing import List, NamedTuple, Optional, Sequence, Tuple, TypedDict
+
+from ._tags import Tag, Timeline
 
 
 class ShardView(NamedTuple):
@@ -17,6 +19,7 @@ class _NodeOptions(TypedDict, total=False):
     badge: str                    # a fault, below the box
     countdown_us: Sequence[int]   # when its moving bar is full, and empty
     shards: Sequence[ShardView]
+    tags: Sequence[Sequence[Tag]]  # rows below its lines
     applied: Optional[int]        # its last applied index, if it is stuck
     ineffective: Sequence[int]    # the indexes of writes that changed no key
 
@@ -57,6 +60,7 @@ class _Options(TypedDict, total=False):
     legend: str                  # replaces the line below the ring
     link_notes: Sequence[Tuple[int, int, str]]  # such as a link's added delay
     log_notes: Sequence[str]     # they replace nextIndex and matchIndex
+    timeline: Timeline
 
 
 class View(_Options):

@@ -79,7 +79,9 @@ class TextForm(unittest.TestCase):
         view = random_view(random.Random(1))
         view["nodes"] = [{**view["nodes"][0], "id": number}
                          for number in range(1, picture.MAX_RING_NODES + 2)]
-        tables, items = ElementTree.fromstring(f"<p>{picture.draw(view)}</p>")
+        grid, tables, items = ElementTree.fromstring(
+            f"<p>{picture.draw(view)}</p>")
+        self.assertEqual(len(grid.findall("g")), len(view["nodes"]))
         self.assertEqual(tables.get("class"), "tables")
         self.assertRegex(items[picture.MAX_RING_NODES].text, r"^\w+ 8: ")
 
