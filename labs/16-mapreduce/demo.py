@@ -3,8 +3,10 @@ straggler."""
 
 from __future__ import annotations
 
+import itertools
 import math
-from typing import Dict, List, Mapping, Tuple
+from dataclasses import dataclass
+from typing import Dict, List, Mapping, Sequence, Set, Tuple
 
 from conclave.demo.conditions import (
     Condition,
@@ -14,11 +16,106 @@ from conclave.demo.conditions import (
     shown_in_tables,
 )
 from conclave.demo.lab import LabDemo, Step, Story
-from conclave.demo.overview import NodeReport, Overview
+from conclave.demo.overview import Bar, NodeReport, Overview, Tag, Timeline
 from conclave_lab_16_mapreduce._chart import SILENT, Outage, chart
 from conclave_lab_16_mapreduce._protocol import Work, work_in
 
 _COORDINATOR = 1
+_GAP_MS = 30  # Reduces with shorter gaps share a bar.
+_CRASH_AFTER_S = 0.9  # A map of the sample takes 0.6 s.
+_SILENCE = Tag("no answer", "red")
+
+
+@dataclass
+class _Run:
+    """A map, or consecutive reduces of one worker."""
+
+    work: Work  # It lasts for the whole run.
+    items: Set[Tuple[int, str, int]]  # the job, the kind, and a split or key
+    is_repeat: bool
+
+
+def _runs(journal: Sequence[Work]) -> List[_Run]:
+    runs: List[_Run] = []
+    latest: Dict[int, _Run] = {}  # by node
+    seen = set()
+    for work in sorted(journal, key=lambda work: work.began_ms):
+        item = work.job, work.kind, work.item
+        is_repeat = work.kind != "batch" and item in seen
+        seen.add(item)
+        run = latest.get(work.node)
+        if (
+            run
+            and run.work.kind == work.kind != "map"
+            and (run.work.job, run.is_repeat) == (work.job, is_repeat)
+            and work.began_ms < run.work.ended_ms + _GAP_MS
+        ):
+            run.work = work._replace(began_ms=run.work.began_ms)
+            run.items.add(item)
+        else:
+            latest[work.node] = _Run(work, {item}, is_repeat)
+            runs.append(latest[work.node])
+    return runs
+
+
+def _tag(run: _Run, earlier: Sequence[_Run], outages: Sequence[Outage]) -> Tag:
+    """Only the coordinator knows why it repeats a task, so this says what the
+    earlier attempts were doing at the time."""
+    work = run.work
+    label = f"m{work.item}" if work.kind == "map" else "r"
+    if not run.is_repeat:
+        if work.kind == "map":
+            return Tag(label, "blue", "m: map of a split")
+        return Tag(label, "green", "r: reduce")
+    attempts = [other.work for other in earlier if other.items & run.items]
+    if any(attempt.ended_ms > work.began_ms for attempt in attempts):
+        return Tag(label, "purple", "backup of a running task")
+    last = attempts[-1]
+    for outage in outages:
+        is_between = last.began_ms <= outage.began_ms <= work.began_ms
+        if outage.node == last.node and is_between:
+            return Tag(label, "amber", "a silent node's task again")
+    return Tag(label, "gray", "copy of an ended task")
+
+
+def _timeline(
+    workers: Sequence[int],
+    job: int,
+    journal: Sequence[Work],
+    outages: Sequence[Outage],
+    took_ms: float,
+) -> Timeline:
+    """The page's form of the chart."""
+    bars: Dict[int, List[Bar]] = {node: [] for node in workers}
+
+    def add(span: Work | Outage, tag: Tag) -> None:
+        lane = bars[span.node]
+        lane.append(Bar(span.began_ms / 1000, span.ended_ms / 1000, tag))
+        lane.sort(key=lambda bar: bar.from_s)
+
+    runs = _runs(journal)
+    for place, run in enumerate(runs):
+        if run.work.job == job:
+            add(run.work, _tag(run, runs[:place], outages))
+        else:
+            add(run.work, Tag("older job", "gray"))
+    for outage in outages:
+        # A paused worker's task lasts through the silence, which cuts its bar.
+        bars[outage.node] = _around(bars[outage.node], outage)
+        add(outage, _SILENCE)
+    return Timeline("The workers' tasks", 0, took_ms / 1000, bars)
+
+
+def _around(lane: Sequence[Bar], outage: Outage) -> List[Bar]:
+    """The parts of the bars that are before or after the outage."""
+    from_s, to_s = outage.began_ms / 1000, outage.ended_ms / 1000
+    parts = []
+    for bar in lane:
+        if bar.from_s < from_s:
+            parts.append(bar._replace(to_s=min(bar.to_s, from_s)))
+        if bar.to_s > to_s:
+            parts.append(bar._replace(from_s=max(bar.from_s, to_s)))
+    return parts
 
 
 class _Timelines:
@@ -29,6 +126,8 @@ class _Timelines:
         # by node and incarnation
         self._journals: Dict[Tuple[int, int], List[Work]] = {}
         self._outages: List[Outage] = []
+        self._start_s = 0.0  # of the job, by the cluster's clock
+        self._heard_ms: Dict[int, float] = {}  # each worker's last answer
 
     def __call__(self, reports: Mapping[int, NodeReport]) -> Overview:
         if _COORDINATOR not in reports:
@@ -38,6 +137,8 @@ class _Timelines:
             return Overview()
         if job != self._job:
             self._job, self._journals, self._outages = job, {}, []
+            self._start_s = reports[_COORDINATOR].at_s - now_ms / 1000
+            self._heard_ms = {}
         silent = {
             outage.node: outage
             for outage in self._outages
@@ -46,31 +147,51 @@ class _Timelines:
         for node in workers:
             if node in reports:
                 (incarnation, *_), lines = reports[node].replies
-                self._journals[node, incarnation] = work_in(
-                    node, lines, now_ms
-                )
+                at_ms = 1000 * (reports[node].at_s - self._start_s)
+                old = self._journals.get((node, incarnation))
+                new = work_in(node, lines, at_ms)
+                if old and new and old[0].job == new[0].job:
+                    # Replies are late by varying times; trust the quickest.
+                    at_ms -= max(0, new[0].began_ms - old[0].began_ms)
+                self._journals[node, incarnation] = work_in(node, lines, at_ms)
+                self._heard_ms[node] = at_ms
                 if node in silent:
-                    silent[node].ended_ms = now_ms
+                    silent[node].ended_ms = at_ms
             elif node not in silent:
-                self._outages.append(Outage(node, SILENT, now_ms))
+                heard_ms = self._heard_ms.get(node, 0)
+                self._outages.append(Outage(node, SILENT, heard_ms))
         journal = [
             work for entries in self._journals.values() for work in entries
         ]
         return Overview(
-            [chart(workers, job, journal, self._outages, 0, took_ms)]
+            [chart(workers, job, journal, self._outages, 0, took_ms)],
+            timeline=_timeline(workers, job, journal, self._outages, took_ms),
+            page_panels=[],
         )
 
 
-def _mapped_again(instead_of: str) -> Condition:
+def _taken_over(node: int, *colors: str) -> Condition:
+    """Another worker has repeated one of the node's tasks."""
+
     def holds(state: State) -> bool:
+        timeline = state.overview.timeline
+        lanes = dict(timeline.bars) if timeline else {}
+        own = {bar.tag.label for bar in lanes.pop(node, ())}
         return any(
-            "M" in timeline
-            for panel in state.overview.panels
-            for node, timeline in panel.rows
-            if node != instead_of
+            bar.tag.label in own and bar.tag.color in colors
+            for bar in itertools.chain(*lanes.values())
         )
 
     return shown_in_tables(holds)
+
+
+def _has_worked(state: State) -> bool:
+    """Whether node 3 has work to lose. Slow motion stretches this wait."""
+    timeline = state.overview.timeline
+    return timeline is not None and any(
+        bar.tag.color == "blue" and bar.from_s + _CRASH_AFTER_S < timeline.to_s
+        for bar in timeline.bars[3]
+    )
 
 
 _ASK = "@1 counts the worker pairs"
@@ -81,9 +202,9 @@ _COUNT = Story(
     [
         Step(
             f"@1 count; sleep 4; {_ASK}",
-            "The job has counted the words of twelve lines, slowly enough to"
-            " watch. The chart shows when each worker mapped (m) and reduced"
-            " (r).",
+            "The job has counted the words of twelve lines, in maps (m) and"
+            " reduces (r). An idle worker may run a backup: a copy of a task"
+            " whose result has not arrived.",
             [_RIGHT],
             repeats=True,
         )
@@ -97,16 +218,17 @@ _CRASH = Story(
     [
         *_COUNT.steps,
         Step(
-            f"@1 count; sleep 1; kill 3; sleep 4; {_ASK}",
-            "In a second job, node 3 has crashed, and its pairs were lost."
-            " Other workers have mapped its splits again (M), and the counts"
-            " are the same.",
-            [_RIGHT, role("3", "down"), _mapped_again("3")],
+            f"@1 count; until node 3 has worked; kill 3; sleep 4; {_ASK}",
+            "In a second job, node 3 has crashed. Others have redone its lost"
+            " work (solid, round bars), and the counts are the same. Backups"
+            " may run even without a crash.",
+            [_RIGHT, role("3", "down"), _taken_over(3, "amber")],
             repeats=True,
         ),
     ],
     nodes=5,
     is_exact=True,
+    cues={"until node 3 has worked": shown_in_tables(_has_worked)},
 )
 
 _STRAGGLER = Story(
@@ -115,9 +237,9 @@ _STRAGGLER = Story(
         Step(
             f"@4 lag 200; @1 count; sleep 5; {_ASK}",
             "Node 4 computes 200 times more slowly, and would need minutes for"
-            " one map. Another worker has run a backup (M), so the job has"
-            " ended with the right counts.",
-            [_RIGHT, _mapped_again("4")],
+            " one map. Another worker has run a backup of that map, so the"
+            " job has ended with the right counts.",
+            [_RIGHT, _taken_over(4, "purple", "gray")],
             repeats=True,
         ),
         Step(

@@ -6,6 +6,7 @@ there says what happened.
 """
 
 import concurrent.futures
+import json
 import os
 import pathlib
 import random
@@ -126,6 +127,10 @@ class Stories(unittest.TestCase):
         demo.type("get bob")
         wait_until(lambda: is_shown("T2", "8", "bob", "aborted"),
                    "the abort is shown")
+        words = demo.process.args
+        state = pathlib.Path(words[words.index("--data") + 1]) / "demo.json"
+        wait_until(lambda: json.loads(state.read_text())["unique"] > 9e15,
+                   "a demo that keeps the data would use a higher ID")
 
     def test_a_story_recovers_from_what_needs_more_than_a_restart(self):
         """The visitor damages a file, or loses all state, or raises the IDs

@@ -53,3 +53,12 @@ def random_view(rng):
             node["shards"] = [ShardView(0, False, 0, 0),
                               ShardView(1, True, 0, 0)]
     return view
+
+
+def tagged_view(count, tags, timeline):
+    """So many nodes, whose boxes are full and have the same tags."""
+    nodes = [dict(id=node, role="follower", lines=["term 1", "voted for 1"],
+                  tags=tags, timer=(), syncs=None)
+             for node in range(1, count + 1)]
+    return dict(nodes=nodes, timeline=timeline, messages=[], sides=[], cuts=[],
+                clients=[], panels=[], has_logs=False, has_tables=True)

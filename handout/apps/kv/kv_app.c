@@ -7,8 +7,14 @@
 #include "kv_clock.h"
 #include "kv_node.h"
 
+/* Lab 6's app replaces this definition. */
+__attribute__((weak)) void conclave_lease_status_start(void)
+{
+}
+
 void app_start(void)
 {
     kv_node_start(BACKUP_OF_STORE, NULL);
+    conclave_lease_status_start();
     boot_start(kv_clock_watch(&kv_machine));
 }

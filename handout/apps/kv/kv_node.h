@@ -12,4 +12,7 @@
 void kv_node_start(enum backup_file_kind kind,
                    void (*put_first_entry)(struct buf *entry));
 
+/* Adds the command with which lab 6's demo asks for the lease. */
+void conclave_lease_status_start(void);
+
 #endif

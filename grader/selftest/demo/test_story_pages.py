@@ -1,0 +1,117 @@
+"""At each step of a story, all text of the picture can be read on a laptop.
+
+    LABS="lease gossip" make test ARGS=story_pages     all their stories
+"""
+
+import json
+import os
+import pathlib
+import re
+import tempfile
+import unittest
+
+import access
+from browser import Browser
+from conclave.demo.lab import find
+from conclave.demo.overview import Bar, Tag, Timeline
+from conclave.demo.page import live_page
+from conclave.picture import picture
+from demo_driver import Demo
+from full_run import IS_FULL
+from legibility import illegible
+from paths import ROOT
+from random_views import tagged_view
+
+SLOW = 18
+LABS = [path.parent.name.partition("-")[2]
+        for path in sorted(ROOT.glob("labs/*/demo.py"))]
+SAMPLE = "lease 1", "gossip 1", "kvclient 1", "mapreduce 2"
+# What the picture must show after a lab's story and step.
+SHOWN = {
+    "lease 1 3": ["reaches a majority", "reaches no majority"],
+    "register 2 4": ["colour=green", "newest copy shown"],
+    "membership 1 6": ["non-voter"],
+    "transactions 2 4": ["locked", "node 9 is down"],
+    "gossip 1 4": ["no left-1", "no right-1"],
+    "kvclient 1 4": ["outdated token", "→ (error) FENCED"],
+    "discovery 1 5": ["member seen as failed"],
+    "mapreduce 2 2": ["r: reduce", "a silent node's task again"],
+}
+TEXTS = "[...drawing.querySelectorAll('text')].map((at) => at.textContent)"
+TAGS = [Tag(color[0], color, f"what {color} means")
+        for color in "blue amber green purple red gray".split()]
+
+
+class Pages(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = Browser(1366, 768)
+        cls.addClassCleanup(cls.browser.close)
+
+    def setUp(self):
+        scratch = tempfile.TemporaryDirectory(prefix="cv-demo-")
+        self.addCleanup(scratch.cleanup)
+        self.scratch = pathlib.Path(scratch.name)
+
+    def play(self, demo, lab, number):
+        self.browser.open(demo.until(r"(http://127\.0\.0\.1:\S+)")[1])
+        self.browser.run(f"send('story {number}')")
+        while step := demo.until(r"^\[(\d+)/\d+\]|^The scenario has ended")[1]:
+            self.assertNotIn("scenario stops", demo.said[-1], demo.said)
+            self.browser.until(f"DATA.story?.step === {step} && "
+                               "!DATA.story.is_running && DATA.pictures")
+            for text in SHOWN.get(f"{lab} {number} {step}", ()):
+                self.browser.until(f"{TEXTS}.includes({json.dumps(text)})")
+            self.assertEqual(illegible(self.browser), [], demo.said[-1])
+            demo.type("story next")
+        self.assertIsNone(re.search(r"[ -]\d{16}", "\n".join(demo.said)))
+        self.assertEqual("Logs" in self.browser.run("tabs.textContent"),
+                         lab in ("lease", "kvclient"))
+
+    @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
+    def test_no_text_is_clipped_or_overlaps(self):
+        named = os.environ.get("LABS", "").split()
+        for lab in named or LABS:
+            for number, _ in enumerate(find(ROOT / "labs", lab).stories, 1):
+                if IS_FULL or named or f"{lab} {number}" in SAMPLE:
+                    demo = Demo(self.scratch / lab, "--lab", lab)
+                    self.addCleanup(demo.kill)
+                    with self.subTest(lab=lab, story=number):
+                        self.play(demo, lab, number)
+                    demo.kill()
+
+    def show(self, count, tags=(TAGS, TAGS[:1]), **changes):
+        """Draws nodes on a page that has no demo."""
+        path = self.scratch / "page.html"
+        if not path.exists():
+            path.write_text(live_page("tags"), encoding="utf-8")
+            self.browser.open(path.as_uri())
+        bars = [Bar(at, at + 1, tag) for at, tag in enumerate(TAGS)]
+        view = tagged_view(count, tags, Timeline(
+            "Title", 0, 6, dict.fromkeys(range(1, count + 1), bars)))
+        markup = json.dumps(picture.draw({**view, **changes}))
+        self.browser.run(f"redrawPicture(drawing, {markup}, 0)")
+
+    def test_tags_fit_with_any_number_of_nodes(self):
+        for count in range(1, 10):
+            self.show(count)
+            self.assertEqual(illegible(self.browser), [], count)
+        self.show(3, unit="group")
+        self.assertEqual(illegible(self.browser), [])
+
+    def test_each_kind_of_illegible_text_is_noticed(self):
+        self.show(1, [TAGS * 9], panels=[[["long" * 30]] * 30])
+        self.assertEqual(
+            {fault.partition(":")[0] for fault in illegible(self.browser)},
+            {"shortened", "out of sight", "outside its box", "overlap"})
+
+    def test_tags_need_no_color_vision(self):
+        self.show(5)
+        self.assertEqual(self.browser.run("""new Set(
+            [...drawing.querySelectorAll(".ring .tag rect")].map((rect) => {
+              const {rx, stroke, fill, strokeDasharray: dashes} =
+                getComputedStyle(rect);
+              return [rx, stroke === fill, stroke === "none", dashes].join();
+            })).size"""), len(TAGS))
+        self.assertEqual(access.low_contrast(self.browser), [])
+        self.assertEqual(access.axe_violations(self.browser, "#picture"), [])
