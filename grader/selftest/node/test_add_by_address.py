@@ -1,14 +1,18 @@
-"""GROUP.ADDAT gives an address to a vacant id of lab 1, and to nothing else."""
+"""GROUP.ADDAT gives an address only to a vacant id of lab 1."""
 
+import contextlib
 import os
+import re
+import shutil
 import signal
 import socket
 import subprocess
 import unittest
 
+from cluster_bench import started
 from conclave.common import ports
 from machines import Machines
-from sim_world import real_node
+from sim_world import ROOT, real_node
 from store_client import Store, wait_until
 
 SLOW = 5
@@ -61,6 +65,37 @@ class AddByAddress(unittest.TestCase):
         server = socket.create_server((ports.HOST, 0))
         self.addCleanup(server.close)
         return server, ports.address(server.getsockname()[1])
+
+    @unittest.skipUnless(shutil.which("redis-cli"), "needs redis-cli")
+    def test_the_exercise_of_lab_1(self):
+        where = self.machines.where
+        free = {}
+
+        def with_free_ports(path):
+            text = (ROOT / path).read_text()
+            for port in set(re.findall(r"7[12]0\d", text)) - set(free):
+                free[port] = str(self.machines.free_ports.pop())
+            return re.sub(r"7[12]0\d", lambda port: free[port[0]], text)
+
+        def run(line):
+            return subprocess.check_output(line, shell=True, cwd=where,
+                                           text=True).split()
+
+        (where / "build").mkdir()
+        (where / "cluster.conf").write_text(
+            with_free_ports("grader/editor/cluster.conf"))
+        exercise = with_free_ports("labs/1-rpc/README.md").split(
+            "Add a member by address\n")[1].split("```\n")[1]
+        _, old, new, *starts, add, call = exercise.splitlines()
+        run(old)
+        run(new)
+        with contextlib.ExitStack() as stack:
+            for line in starts:
+                stack.enter_context(started(
+                    "env", "-C", where, self.machines.program,
+                    *line.split()[1:]))
+            wait_until(lambda: run(add) == ["OK"], "node 4 is added")
+            self.assertEqual(run(call), ["YES", "1", "4", "OK", "hi"])
 
     def test_a_member_joins_and_moves(self):
         self.machines.start(1)

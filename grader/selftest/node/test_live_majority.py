@@ -6,7 +6,11 @@ import unittest
 from conclave import test
 from sim_world import holds
 
+SLOW = 5
 CONFIG = {"pre_vote": 1}
+# The rules follow changes of the voters only in a cluster that has a spare.
+THREE = {"points": 1, "nodes": 4, "spares": [4]}
+FIVE = {"points": 1, "nodes": 6, "spares": [6]}
 
 
 def same(c, observed, expected):
@@ -21,8 +25,7 @@ async def settled(c):
     return leader, [voter for voter in voters if voter != leader]
 
 
-@test("Each removal is judged by who is alive now", points=1, nodes=5,
-      config=CONFIG)
+@test("A removal depends on the voters that live now", **FIVE, config=CONFIG)
 async def random_removals(c):
     leader, others = await settled(c)
     dead = set(c.rng.sample(others, c.rng.randint(1, 2)))
@@ -47,7 +50,7 @@ async def random_removals(c):
          "ERR cannot remove the last voter")
 
 
-@test("A short outage does not block a removal", points=1, config=CONFIG)
+@test("A short outage does not block a removal", **THREE, config=CONFIG)
 async def short_outage(c):
     leader, (dead, live) = await settled(c)
     await c.kill(dead)
@@ -60,20 +63,20 @@ async def short_outage(c):
     same(c, await client.reply(), b"OK")
 
 
-@test("A check is void if the voters change", points=1, nodes=5, config=CONFIG)
+@test("A check is void if the voters change", **FIVE, config=CONFIG)
 async def overtaken_check(c):
-    leader, (dead, late, first, second) = await settled(c)
+    leader, (dead, late, live, _) = await settled(c)
     await c.kill(dead)
     await c.pause(late)
     client = await c.client(leader)
-    await client.send(b"MEMBER REMOVE %d\r\n" % first)
+    await client.send(b"MEMBER REMOVE %d\r\n" % live)
     await c.sleep(20)
     same(c, await c.cmd(leader, "MEMBER", "REMOVE", dead), b"OK")
     await c.resume(late)
     same(c, (await client.reply())[:12], "BUSY another")
 
 
-@test("Without pre_vote, only lab code decides", points=1)
+@test("Without pre_vote, only lab code decides", **THREE)
 async def as_graded(c):
     leader, (dead, live) = await settled(c)
     await c.kill(dead)
