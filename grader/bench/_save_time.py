@@ -30,6 +30,7 @@ PASSING, FAILING = "passing", "failing"
 _VERDICT = re.compile(rb"(?P<passing>Done|This step): \d+ of"
                       rb"|(?P<failing>Not yet): \d+ of"
                       rb"|Fix the first error|The check could not run")
+_ERROR = re.compile(rb"Fix the first error|error: (#error )?unfinished")
 _LIMIT_S = 600.0
 _LOOK_S = 0.05
 _IDLE_LOOKS = 8  # in a row, at which no process wants a CPU
@@ -114,9 +115,9 @@ class _Screen:
             quiet_looks = 0 if is_busy else quiet_looks + 1
         self._output = b""
 
-    def verdict(self) -> Optional[str]:
+    def verdict(self, pattern: re.Pattern[bytes] = _VERDICT) -> Optional[str]:
         """Waits for the next one: PASSING, FAILING, or None if no test ran."""
-        while not (found := _VERDICT.search(self._output)):
+        while not (found := pattern.search(self._output)):
             if not self._read(_LIMIT_S):
                 sys.exit(f"no verdict appears: {self._output[-2000:]!r}")
         self._output = b""
@@ -166,8 +167,7 @@ class Workspace:
     def _repair(self, screen: _Screen, step: Step, files: Dict[str, str]
                 ) -> Tuple[Optional[str], Times]:
         """Waits for the compile error, and then times a save of the files."""
-        while screen.verdict():  # The previous save's may be drawn again.
-            pass
+        screen.verdict(_ERROR)
         screen.wait_until_idle()
         time.sleep(self._random.uniform(0, _MAX_POLL_S))
         began_cpu_s, began_s = screen.cpu_s(), time.monotonic()
