@@ -1,9 +1,11 @@
 """`make refresh` updates derived files, and names what still quotes old text."""
 
+import os
 import pathlib
 import random
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from unittest import mock
@@ -17,7 +19,7 @@ from full_run import only_in_full_run
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 12
+SLOW = 15
 
 
 def quoted(name, old, new, text):
@@ -140,6 +142,18 @@ class Kit(unittest.TestCase):
                 run.records()
             self.assertEqual([call.args[2] for call in update.call_args_list],
                              expected)
+
+    def test_a_new_test_is_listed_for_forks(self):
+        for name in "tasks.ini", "tests/voter.py":
+            self.edit(f"labs/2-election/{name}", "vote_for_node_zero",
+                      "vote_for_first_id")
+        subprocess.run([sys.executable, "-c", "import refresh; refresh.Refresh("
+                        "refresh.ROOT, 'HEAD').step_defaults()"], check=True,
+                       cwd=self.root / "grader/selftest/support",
+                       env={**os.environ, "PYTHONPATH": "../.."})
+        diff = refresh.git(self.root, "diff", "-U0", "handout")
+        self.assertEqual(diff.count("\n@@"), 1)
+        self.assertRegex(diff, r"\+2-election 2 grant-votes.* vote_for_first_id")
 
     def test_a_long_recording_is_left_to_its_command(self):
         run = self.edit("labs/2-election/tests/model-failures", "\n", "\n# ")
