@@ -35,7 +35,7 @@ class NotExecuted(AssertionError):
 class Browser:
     """One page."""
 
-    def __init__(self, width=1600, height=1000):
+    def __init__(self, width=1600, height=1000, options=()):
         path = find()
         if path is None:
             raise unittest.SkipTest("no browser is installed: tried "
@@ -49,7 +49,7 @@ class Browser:
              "--disable-gpu", "--no-first-run", "--remote-debugging-pipe",
              "--disable-background-networking", "--disable-component-update",
              f"--user-data-dir={pathlib.Path(self._folder.name) / 'profile'}",
-             f"--window-size={width},{height}", "about:blank"],
+             f"--window-size={width},{height}", *options, "about:blank"],
             pass_fds=(read, write), stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL, start_new_session=True,
             env={**os.environ, "HOME": self._folder.name})

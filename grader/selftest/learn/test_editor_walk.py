@@ -1,0 +1,181 @@
+"""A student types three steps each of labs 1 and 2 into VS Code, with autosave
+and a mistake in each step, and opens every kind of page.
+
+The screenshots are left in build/editor-walk/. docs/images/editor.png is a
+copy of 1-1-error.png.
+"""
+
+import re
+import unittest
+
+from full_run import only_in_full_run
+from learner import IDLE, Workspace
+from paths import ROOT
+from real_editor import Editor, needs_editor
+from shared_objects import share_objects
+from sim_world import BUILD
+from store_client import wait_until
+
+PICTURES = ROOT / BUILD / "editor-walk"
+STUB = "Your code here"
+
+
+def indented(lines, depth):
+    rows = []
+    for line in lines:
+        depth -= line.startswith("}")
+        rows.append("    " * depth + line)
+        depth += line.endswith("{")
+    return "\n".join(rows)
+
+
+@only_in_full_run
+@needs_editor
+class Walk(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        PICTURES.mkdir(parents=True, exist_ok=True)
+        cls.first = Workspace(cls.addClassCleanup)
+        cls.second = Workspace(cls.addClassCleanup, "FROM=2")
+        cls.editor = Editor(cls.addClassCleanup, cls.first)
+
+    def start(self, work, file):
+        share_objects(work.home)
+        self.file = work.home / "labs" / file
+        self.editor.open(work.home)
+        self.editor.run_task("Learn")
+
+    def see(self, picture, *patterns):
+        text = self.editor.wait_for(*patterns)
+        self.editor.browser.picture(PICTURES / f"{self.step}-{picture}.png")
+        return text
+
+    def begin(self, lab, step):
+        self.step = f"{lab}-{step}"
+        text = self.see("task", rf"Step {step}\b", "Your turn")
+        paragraph = re.search(r"(?s)\nEdit .*?\n\n(.*?)\n\n", text)[1]
+        self.task = re.escape(paragraph)
+        self.editor.press("e")
+        self.editor.wait_for_cursor(re.search(r"Edit +\S+:(\d+)", text)[1])
+
+    def replace(self, function, old, *lines):
+        """Types over the line that has `old`, and waits for the autosave."""
+        before = self.file.read_text()
+        start = before.index(f" {function}(") if function else 0
+        offset = before.index(old, start)
+        self.editor.select_line(before.count("\n", 0, offset) + 1)
+        depth = before.count("{", 0, offset) - before.count("}", 0, offset)
+        self.editor.type(indented(lines, depth).lstrip(" "))
+        typed = "".join("".join(lines).split())
+        wait_until(lambda: typed in "".join(self.file.read_text().split()),
+                   "the autosave")
+
+    def see_error(self):
+        self.see("error", self.task, rf"{self.file.name}:\d+:\d+: error", IDLE)
+
+    def see_failure(self):
+        self.see("failure", self.task, "Not yet", IDLE)
+        self.editor.press("c")
+        self.see("report", "expected ", "actual ", IDLE)
+
+    def finish(self, key="n"):
+        self.see("done", "Done: ")
+        self.editor.press(key)
+
+    def test_lab_1(self):
+        self.start(self.first, "1-rpc/warmup.c")
+        self.begin(1, 1)
+        self.replace("await_retry", "\nvoid future_start", "",
+                     "static void run_job(void *arg)", "{",
+                     "struct future *f = arg;",
+                     "int result = f->work(f->arg, 0);",
+                     "event_set(&f->ready, result);", "}", "")
+        self.replace("future_start", STUB, 'co_spawn("job", run_job, future)')
+        self.see_error()
+        self.editor.type(";")
+        self.finish()
+
+        self.begin(1, 2)
+        self.replace("await_future", STUB,
+                     "int waited = await_event(&future->ready);")
+        self.replace("await_future", "return", "return waited;")
+        self.see_failure()
+        self.replace("await_future", "*outcome =", "if (waited == OK) {",
+                     "*outcome = (int)future->ready.value;", "}")
+        self.finish()
+
+        self.begin(1, 3)
+        self.replace("await_all", STUB, "struct job jobs[MAX_FAN_OUT];")
+        self.see_error()
+        self.replace("await_all", "return", "for (int i = 0; i < count; i++) {",
+                     "jobs[i] = (struct job){await_work, arg, i};",
+                     "future_start(&jobs[i].future, await_job, &jobs[i]);", "}",
+                     "for (int i = 0; i < count; i++) {",
+                     "await_future(&jobs[i].future, &outcomes[i]);", "}",
+                     "return OK;")
+        self.replace("", "\nint await_all", "", "struct job {",
+                     "warmup_work work;", "void *arg;", "int number;",
+                     "struct future future;", "};", "",
+                     "static int await_job(void *arg, int unused)", "{",
+                     "struct job *job = arg;",
+                     "return job->work(job->arg, job->number);", "}", "")
+        self.finish("q")
+
+    def test_lab_2(self):
+        self.start(self.second, "2-election/election.c")
+        self.begin(2, 1)
+        self.replace("election_saw_term", STUB, "if (term > raft.current_term) {")
+        self.see_error()
+        self.editor.type("\n        set_vote(term, NO_NODE);"
+                         "\n        set_role(FOLLOWER, NO_NODE);\n    }")
+        self.finish()
+
+        self.begin(2, 2)
+        self.replace("is_up_to_date", "return", "return args != NULL;")
+        self.replace("may_vote_for", STUB,
+                     "is_current = args->term == raft.current_term;",
+                     "is_free = true;")
+        self.replace("await_vote", STUB, "election_saw_term(args.term);",
+                     "answer.granted = may_vote_for(&args);",
+                     "answer.term = raft.current_term;", "if (answer.granted) {",
+                     "set_vote(args.term, args.candidate);", "}",
+                     "if (await_store_sync() != OK) {", "return RPC_FAILED;", "}")
+        self.see_failure()
+        self.editor.press("d")
+        self.editor.in_new_tab("document.body?.innerText.includes('is_free')")
+        self.replace("may_vote_for", "is_free = true",
+                     "is_free = raft.voted_for == NO_NODE ||",
+                     "raft.voted_for == args->candidate;")
+        self.finish()
+
+        self.begin(2, 3)
+        self.replace("is_up_to_date", STUB, "uint64_t last = store_last_index();")
+        self.replace("is_up_to_date", "return",
+                     "return args->last_log_index >= last;")
+        self.see_failure()
+        self.replace("is_up_to_date", "return",
+                     "if (args->last_log_term != store_term_at(last)) {",
+                     "return args->last_log_term > store_term_at(last);", "}",
+                     "return args->last_log_index >= last;")
+        self.finish("q")
+        self.editor.wait_for_prompt()
+        self.open_the_other_pages()
+
+    def open_the_other_pages(self):
+        editor = self.editor
+        editor.press("clear; grader/open docs/tours/first-election.html\n")
+        editor.in_new_tab("!!document.querySelector('#picture svg')")
+        editor.interrupt()
+        editor.press("clear; make play LAB=election PORT=0\n")
+        # The playground draws its picture from the reply to a POST.
+        editor.in_new_tab("!!document.querySelector('#picture svg')")
+        editor.interrupt()
+        editor.press("clear; make demo LAB=election NODES=3 | cat\n")
+        text = self.see("demo", r"(?s)browser: .*/\n")
+        address = re.search(r"http\S+/proxy/\d+/[\w-]+/", text.replace("\n", ""))
+        editor.browser.do("Target.createTarget", url=address[0])
+        editor.in_new_tab("document.documentElement?.dataset.leader && fetch("
+                          "'line', {method: 'POST', body: 'kill 2'})"
+                          ".then(reply => reply.ok)")
+        editor.press("quit\n")
+        editor.wait_for_prompt()
