@@ -48,6 +48,12 @@ class Origins(unittest.TestCase):
                                  name not in given)
         self.assertEqual(mix.title, "labs/ (reference: lab 2, 3, 4)")
 
+    def test_a_supplied_lab_is_not_called_unstarted(self):
+        self.assertIn("using the supplied solution of 4-persistence",
+                      self.mix("").notices)
+        (self.root / "solution").symlink_to(ROOT / "solution")
+        self.assertIn("not started", self.mix("").notices[1])
+
     def test_a_solution_that_cannot_run_is_refused(self):
         for text, lab, error in (
                 ("rpc", "persistence", "reference/1-rpc holds no solution"),
