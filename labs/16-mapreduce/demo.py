@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Dict, List, Mapping, Sequence, Set, Tuple
 
 from conclave.demo.conditions import (
@@ -23,6 +23,7 @@ from conclave_lab_16_mapreduce._protocol import Work, work_in
 _COORDINATOR = 1
 _GAP_MS = 30  # Reduces with shorter gaps share a bar.
 _CRASH_AFTER_S = 0.9  # A map of the sample takes 0.6 s.
+_LONG_JOB_MS = 7000  # Then a map's bar has room only for its split's number.
 _SILENCE = Tag("no answer", "red")
 
 
@@ -89,6 +90,8 @@ def _timeline(
     bars: Dict[int, List[Bar]] = {node: [] for node in workers}
 
     def add(span: Work | Outage, tag: Tag) -> None:
+        if took_ms > _LONG_JOB_MS:
+            tag = replace(tag, label=tag.label.removeprefix("m"))
         lane = bars[span.node]
         lane.append(Bar(span.began_ms / 1000, span.ended_ms / 1000, tag))
         lane.sort(key=lambda bar: bar.from_s)

@@ -185,7 +185,9 @@ def view(scene: Scene, width: int, height: int, paint: Paint) -> List[str]:
     more = _panels_in_a_row(scene, width, paint)
     if height >= rows + 3 + len(more) + _FULL_ROOM:
         lines += more
-    lines.append((scene.load or scene.hint)[:width])
+    # A part of an address is of no use.
+    hints = scene.hint, scene.hint.rpartition(" ")[2], ""
+    lines.append(scene.load[:width] or next(hint for hint in hints if len(hint) <= width))
     return lines + [paint("faint", "-" * width)]
 
 

@@ -2,13 +2,16 @@
 
 import asyncio
 import itertools
+import pathlib
 import random
+import tempfile
 import unittest
 from types import SimpleNamespace
 from unittest import mock
 
 from conclave import RespError
 from conclave.demo import screen
+from conclave.demo.__main__ import _default_lab
 from conclave.demo.client import Line
 from conclave.demo.lab import find
 from conclave.demo.looks import Looks
@@ -139,6 +142,24 @@ class Terminal(unittest.TestCase):
                                  replies_of(node)) for node in ids}))
         assert_transcript(self, name, "\n".join(
             screen.view(scene, 100, 30, screen.Paint(False))))
+
+    def test_the_pages_address_is_whole_or_absent(self):
+        address = "http://" + "a" * 68
+        scene = screen.Scene("", [1], {1: ""}, {1: "up"}, {1: Health()},
+                             Faults([1]), (), hint=f"in a browser: {address}")
+        for width, shown in (89, scene.hint), (75, address), (74, ""):
+            lines = screen.view(scene, width, 30, screen.Paint(False))
+            self.assertEqual(lines[-2], shown)
+
+    def test_a_package_without_the_store_shows_its_latest_lab(self):
+        with tempfile.TemporaryDirectory() as scratch:
+            root = pathlib.Path(scratch)
+            (root / "labs").mkdir()
+            for added, lab in (("1", "rpc"), ("[234]", "replication"),
+                               ("16", "mapreduce"), ("5", "kv")):
+                for folder in ROOT.glob(f"labs/{added}-*"):
+                    (root / "labs" / folder.name).symlink_to(folder)
+                self.assertEqual(_default_lab(root), lab)
 
     def test_all_transactions_fit_100_by_30(self):
         self.check("transactions", lambda node: [
