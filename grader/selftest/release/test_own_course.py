@@ -99,6 +99,9 @@ class MitOrder(unittest.TestCase):
 
         with mock.patch.object(consistency, "_unmatched", unmatched):
             output = self.make("course")
+            (self.top / "lost.ini").write_text("[lab kv]\nthrough = kv/9z\n")
+            with self.assertRaisesRegex(Trouble, "9z.*\n  hints.md:3: lost"):
+                packing._check(course_file.read(self.top / "lost.ini", ROOT))
         self.assertEqual(re.findall("warning: (.*)", output),
                          ["hints.md:3: lost"])
         self.assertIn("withheld if a safety rule", output.split("\n\n")[1])
