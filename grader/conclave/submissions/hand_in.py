@@ -80,6 +80,7 @@ def main() -> int:
     if said:
         print("The submission was packed anyway. Fix the problems above, then "
               "run make submission again.")
+    print("Official grading uses other seeds. To try more: grader/grade LAB --repeat 5")
     print(path)
     return 0
 
