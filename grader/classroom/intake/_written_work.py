@@ -38,13 +38,13 @@ class WrittenWork(NamedTuple):
     files: Dict[str, bytes]  # by the names above
     notes: List[str]
     findings: List[str]      # of unpacking
-    guessed: List[str]       # the files that may not be written work at all
+    unasked: List[str]       # the files that never make an upload late
 
     def graded_texts(self) -> Dict[str, bytes]:
         """What decides whether two uploads have the same written work."""
         texts = {}
         for name, content in self.files.items():
-            if name in self.guessed:
+            if name in self.unasked:
                 continue
             if "/" in name:
                 texts[name] = content
@@ -100,8 +100,7 @@ def _add_documents(work: WrittenWork, folder: pathlib.Path, wanted: Wanted,
             fate = "was kept for the staff" if name else "was ignored"
             work.notes.append(f"{printable(path.as_posix())} {fate}; written "
                               f"answers belong in the lab's {answers.NAME}")
-            if not _documents.may_have_answers(path):
-                work.guessed.append(f"{stage}/{printable(path.name)}")
+            work.unasked.append(f"{stage}/{printable(path.name)}")
         if not name or folder / path in truncated:
             continue
         name = f"{stage}/{printable(name)}"

@@ -181,14 +181,14 @@ class OtherFormats(Uploads):
         self.assertIn("answers.doc was ignored", grade)
         self.assertNotIn(".pdf", grade)
 
-    def test_only_a_file_that_is_named_answers_makes_an_upload_late(self):
-        for day, name, final in ((1, "notes.txt", "10"), (3, "raft.pdf", "10"),
-                                 (4, "answers.pdf", "7")):
+    def test_adding_such_a_file_makes_no_upload_late(self):
+        for day, name in (1, "notes.txt"), (3, "raft.pdf"), (4, "answers.pdf"):
             start = f"d/L_ann_attempt_2026-10-0{day}-09-00-00_"
             self.code(f"{start}a.c", 10)
             self.write(start + name, "text")
             self.do("d --lab rpc", None)
-            self.assertEqual(self.finals(), [final])
+            self.assertEqual(self.finals(), ["10"])
+        self.assertIn("answers.pdf", text_of("index.html"))
 
 
 class AddedGradebook(Uploads):
