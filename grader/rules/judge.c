@@ -158,6 +158,7 @@ void judge_started(struct judge *judge, int id, uint64_t incarnation,
     node->heard = node->told = node->unanswered = NULL;
     memset(node->followed, 0, sizeof(node->followed));
     node->applied = 0;
+    node->has_restored = false;
     node->stored_index = node->stored_term = UINT64_MAX; /* not known yet */
     node->issued = node->synced = 0;
     node->stood_term = node->heard_term = 0;

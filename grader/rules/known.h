@@ -146,6 +146,7 @@ struct node {
     uint64_t given_last;   /* the term of the last of them */
     uint64_t known_commit; /* highest commit index that it may have heard */
     uint64_t applied;      /* by its machine, in this life */
+    bool has_restored;     /* a snapshot, since the node last started */
     uint64_t
         snapshot_index; /* a snapshot that it may have covers all up to it */
 

@@ -28,30 +28,31 @@ static struct excerpt excerpt(const uint8_t *data, size_t at, size_t end)
     return shown;
 }
 
-void state_difference(char *text, size_t room, const struct state_bytes *got,
-                      const struct state_bytes *wanted)
+void state_difference(char *text, size_t room, const struct state_bytes *first,
+                      const struct state_bytes *second)
 {
-    size_t common = got->len < wanted->len ? got->len : wanted->len;
+    size_t common = first->len < second->len ? first->len : second->len;
     size_t at = 0;
     char sizes[64];
 
-    while (at < common && got->data[at] == wanted->data[at])
+    while (at < common && first->data[at] == second->data[at])
         at++;
-    if (got->size == wanted->size)
+    if (first->size == second->size)
         snprintf(sizes, sizeof(sizes), "both have %" PRIu64 " bytes",
-                 got->size);
+                 first->size);
     else
-        snprintf(sizes, sizeof(sizes), "%" PRIu64 " bytes instead of %" PRIu64,
-                 got->size, wanted->size);
+        snprintf(sizes, sizeof(sizes),
+                 "they have %" PRIu64 " and %" PRIu64 " bytes", first->size,
+                 second->size);
     if (at < common)
         snprintf(
             text, room,
-            "%s; at offset %zu, after \"%s\", it has \"%s\" instead of \"%s\"",
+            "%s; at offset %zu, after \"%s\", they have \"%s\" and \"%s\"",
             sizes, at,
-            excerpt(got->data, at < SHOWN_BYTES ? 0 : at - SHOWN_BYTES, at)
+            excerpt(first->data, at < SHOWN_BYTES ? 0 : at - SHOWN_BYTES, at)
                 .text,
-            excerpt(got->data, at, got->len).text,
-            excerpt(wanted->data, at, wanted->len).text);
+            excerpt(first->data, at, first->len).text,
+            excerpt(second->data, at, second->len).text);
     else if (common > 0)
         snprintf(text, room, "%s; the first %zu are equal", sizes, common);
     else

@@ -16,8 +16,8 @@ struct state_bytes {
     size_t len;          /* how many; 0 if the node has its own process */
 };
 
-/* Describes how `got` differs from `wanted`, as in "90 bytes instead of 82". */
-void state_difference(char *text, size_t room, const struct state_bytes *got,
-                      const struct state_bytes *wanted);
+/* Describes how two states differ, as in "they have 90 and 82 bytes". */
+void state_difference(char *text, size_t room, const struct state_bytes *first,
+                      const struct state_bytes *second);
 
 #endif

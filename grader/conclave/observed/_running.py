@@ -62,9 +62,10 @@ class RunningChecks:
         self._groups = groups
         self._leaders: Dict[Tuple[int, int], Frame] = {}
         self._votes: Dict[Tuple[int, int], Tuple[int, Frame]] = {}
-        self._first: Dict[int, Dict[Tuple[bool, int], Tuple[int, Act]]] = {
+        self._first: Dict[int, Dict[Tuple[bool, int], Tuple[int, Act, str]]] = {
             group: {} for group in groups.values()
         }
+        self._restored: Dict[int, bool] = {}
         self._applied: Dict[int, Optional[int]] = dict.fromkeys(groups, 0)
 
     def check_frame(self, frame: Frame) -> Iterator[Violation]:
@@ -83,7 +84,7 @@ class RunningChecks:
 
     def check_acts(self, node: int, acts: List[Act]) -> Iterator[Violation]:
         group, applied = self._groups[node], self._applied[node]
-        yield from _other_than_elsewhere({node: acts}, 0, self._first[group])
+        yield from _other_than_elsewhere({node: acts}, 0, self._first[group], self._restored)
         steps = [act for act in acts if act.kind != SNAPSHOT]
         if not steps:
             return

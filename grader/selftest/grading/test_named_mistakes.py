@@ -61,6 +61,19 @@ class Mistakes(unittest.TestCase):
                 pairs_freeze();
                 return;
             }""")
-        self.assertRegex(report, r"of node (\d) actual node (\d) took a "
-                         r"different one: both have \d+ bytes; at offset 15, "
-                         r'after \S+ it has "\\x0\2\S*" instead of "\\x0\1')
+        self.assertRegex(report, r"actual node (\d) took one without a restore, and "
+                         r"node (\d) took one without a restore: both have \d+ bytes; "
+                         r'at offset 15, after \S+ they have "\\x0\1\S*" and "\\x0\2')
+
+    def test_a_restore_that_keeps_old_sessions(self):
+        report = self.report("kv/replicas_equal", "5-kv/session.c",
+                             "session_restore", "get_rest(in); return OK;")
+        isolated = re.search(r"node (\d) is isolated", report)[1]
+        self.assertIn(f"node {isolated} took one after a restore", report)
+        self.assertIn("took one without a restore", report)
+
+    def test_a_candidate_that_does_not_sync(self):
+        self.assertIn(
+            "actual it was in term 1, crashed, and restarted in term 0",
+            self.report("election/candidate_syncs", "2-election/election.c",
+                        "run_campaign", "let_go(arg); return;"))
