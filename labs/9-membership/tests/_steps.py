@@ -35,7 +35,7 @@ async def after_truncations(c: Cluster) -> None:
     log = Log(c, await voters(c, 2, 3))
     for turn in range(1, 21):
         if c.rng.random() < 0.3:    # The new term comes before its entries.
-            await log.seats[turn % 2].append(TERM * turn)
+            await log.seats[0].append(TERM * turn)
             await log.check_voters(OLD)
         await log.grows(TERM * turn, is_calm=turn > 14)
         has_restarted = c.rng.random() < 0.2
