@@ -269,7 +269,8 @@ async def check_error_limit(c: Any) -> None:
 async def large_bodies(c):
     """The largest allowed body and a shorter one are echoed concurrently, split
     into chunks. A request that is one byte too large must not be sent. A reply
-    that is one byte too large must become RPC_FAILED."""
+    that is one byte too large must become RPC_FAILED. The next calls must
+    succeed."""
     await linked(c, 1, 2)
     await c.link("*", "*", chunk=60000)
     body = c.rng.randbytes(MAX_BODY)
@@ -297,6 +298,10 @@ async def large_bodies(c):
     check_answer(c, reply, "RPC_FAILED",
                  "outcome of a call whose reply is larger than "
                  "RPC_MAX_BODY_BYTES")
+    await c.cmd(2, "SERVICE.PAD", 0)
+    for caller, callee in (1, 2), (2, 1):
+        check_answer(c, await c.cmd(caller, "RPC.CALL", callee, "echo", "next"),
+                     b"next", "reply to a call after the oversized ones")
 
 
 @cluster_test("A node calls itself without using the network",

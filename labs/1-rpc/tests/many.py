@@ -34,7 +34,8 @@ async def join(c: Any, node: int, seats: Sequence[Seat]) -> None:
 async def group_members(c):
     """Node 2 is healthy and is added twice concurrently. Node 3 refuses its
     first health check and passes the second. Node 7 is not running, and node 4
-    does not exist. Then two members are removed while a call is in flight."""
+    does not exist. Then two members are removed while a call is in flight.
+    Finally, node 7 starts and is added."""
     two, three = await around(c, 1, 2, 3)
     await c.cmd(1, "GROUP.ADD", 1)
     await c.cmd(1, "GROUP.REMOVE", 3)
@@ -86,6 +87,13 @@ async def group_members(c):
                      "(nodes 1, 2 and 3), because a group call keeps the "
                      "members that it started with",
             hint="Copy the list of members before you call the first member.")
+    seven = Seat(c, 7, 1)
+    await seven.sit()
+    await seven.link()
+    await linked(c, 1, 7)
+    order = await begin(c, 1, "GROUP.ADD", 7)
+    reply = await seven.answers(order, lambda _, request: seven.answer(request, status=1))
+    check_answer(c, reply, b"OK", "result of adding node 7, which is running now")
 
 
 @cluster_test("A crashed member does not block a group call",

@@ -34,7 +34,8 @@ async def stands(c):
 async def majority_wins(c):
     """Two of four peers grant their votes, and the other two are silent. The
     test then watches six heartbeats, which take longer than any election
-    timeout. The leader must not start an election or request votes."""
+    timeout. The leader must not start an election or request votes. In the
+    simulator, the node must also win after elections that failed."""
     two, three, _ = await sit(c, 2, 3, 4)
     first, _ = await asyncio.gather(two.elect(), three.elect())
     await c.settle()
@@ -64,6 +65,39 @@ async def majority_wins(c):
                 rule="labs/2-election/README.md, The message budget",
                 hint="Before you retry a RequestVote, check that the node is "
                      "still a candidate in that term.")
+    if c.proxy.name == "sim":
+        with c.aside():
+            await _win_after_failures(c)
+
+
+async def _win_after_failures(c: Cluster) -> None:
+    """Calls to both voters fail in each way, and then the candidate's syncs."""
+    await c.restart(1)
+    voters = await sit(c, 2, 3)
+    c.note("nodes 2 and 3 fail a RequestVote, ignore one, refuse one, and "
+           "break their streams")
+
+    async def disturb(voter: Seat) -> None:
+        await voter.fail(await voter.asked_for_vote())
+        await voter.asked_for_vote()
+        await voter.refuse(await voter.asked_for_vote())
+        await voter.asked_for_vote()
+        voter.asked_on.reset()
+        voter.asked_on = await voter.peer.accept(1)
+
+    with c.hint("Check what a failed call or sync leaves behind for the next election."):
+        await asyncio.gather(*map(disturb, voters))
+        c.may_give_up(1)
+        await c.disk.set(1, fail=1)
+        await c.sleep(3 * c.config["election_max_ms"])
+        await c.disk.set(1, fail=0)
+        await c.sleep(c.config["heartbeat_ms"])
+        if c.alive(1):
+            since = len(c.frames)
+            await c.until(lambda: campaigns(c, 1, since), limit_s=SOON_S,
+                          what="node 1 requests votes, because its disk works again")
+            c.note("nodes 2 and 3 grant every vote")
+            await asyncio.gather(*(voter.elect() for voter in voters))
 
 
 @test("Half of the votes are not a majority", part="B", points=1,

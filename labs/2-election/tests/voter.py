@@ -9,6 +9,7 @@ from conclave import Cluster, Method
 from conclave.language._outages import BUDGET_MS, check_stalled_disk
 from conclave.language.seat import ErrorReply
 
+from ._recovery import LEFT_BEHIND, success_or_exit
 from .causes import test
 from .words import (ALL, CALM, DURABLE, LOG_CHECK, VOTE_1, VOTE_2,
                     Seat, check_vote, sit)
@@ -234,6 +235,36 @@ async def logs_as_good_granted(c):
 SLOW_STORE = dict(CALM, store_sync_ms=300)
 
 
+async def _vote_after_failed_sync(c: Cluster, term: int, is_cancelled: bool) -> None:
+    """A candidate repeats its request during and after a fault. The rules
+    durable and vote-kept check that a granted vote is on disk."""
+    two, three = await sit(c, 2, 3)
+    c.may_give_up(1)
+    if is_cancelled:
+        c.note(f"node 2's requests for a vote in term {term} time out during a sync")
+        await three.send_append(term - 1)
+        await c.sleep(10)
+    else:
+        await c.disk.set(1, fail=1)
+        c.note(f"node 2 requests a vote in term {term} three times")
+    for pause_ms in (10, 30) if is_cancelled else (10, 1000, 1000):
+        if c.alive(1):
+            await two.send(Method.REQUEST_VOTE, term=term, candidate=2,
+                           budget_ms=20 if is_cancelled else BUDGET_MS)
+        await c.sleep(pause_ms)
+    if not is_cancelled:
+        await c.disk.set(1, fail=0)
+    c.note("node 2 repeats its request")
+    with c.aside():
+        reply = await success_or_exit(c, two, Method.REQUEST_VOTE, term=term,
+                                      candidate=2)
+        if reply:
+            check_vote(c, reply, True, term, "no other candidate has asked",
+                       VOTE_2, LEFT_BEHIND)
+    await c.power_cut(1)
+    await c.start(1)
+
+
 @test("A granted vote survives a crash", part="A", points=4,
       peers=[2, 3], config=SLOW_STORE, needs="grants_a_vote", rule=DURABLE,
       about="durable", safety=True, fault="crash")
@@ -242,7 +273,8 @@ async def vote_survives_crash(c):
     takes 300 ms, so a reply that was sent before the sync finished is detected.
     The test also sends repeated requests, and requests whose deadline is
     shorter than a sync. One vote is in a term that the node has already synced.
-    In the simulator, the last sync never ends."""
+    In the simulator, a request is repeated after its sync has failed, and the
+    last sync never ends."""
     two, _ = await sit(c, 2, 3)
     c.may_give_up(1)
     for budget_ms in (5000, 100):
@@ -279,10 +311,12 @@ async def vote_survives_crash(c):
         await two.append(7)
         await _or_refusal(c, two.ask_vote(7), 7)
         await c.restart(1)  # The rule vote-kept checks what the node recovers.
+        await _vote_after_failed_sync(c, 8, is_cancelled=False)
+        await _vote_after_failed_sync(c, 10, is_cancelled=True)
         two, = await sit(c, 2)
         await check_stalled_disk(
             c, lambda: two.send(Method.REQUEST_VOTE, budget_ms=BUDGET_MS,
-                                term=8, candidate=2),
+                                term=11, candidate=2),
             lambda reply: reply["granted"], "node 1 does not grant its vote",
             violates="durable")
 

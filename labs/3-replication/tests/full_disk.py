@@ -7,6 +7,7 @@ from typing import List, Tuple
 from conclave import Cluster, Method, Seat, sit, test
 from conclave.language._outages import (BUDGET_MS, check_stalled_disk,
                                         repeat_slowly)
+from conclave_lab_2_election._recovery import success_or_exit
 
 from ._retries import _give
 from .words import CALM, DURABLE
@@ -54,6 +55,12 @@ async def append_to_full_disk(c: Cluster) -> None:
             await c.disk.set(1, full=PLENTY)
             c.note("node 1's disk has free space again")
             await c.sleep(4 * c.config["heartbeat_ms"])
+        if last == ROUNDS:
+            c.note(f"node 2 repeats entry {last + 1}")
+            with c.aside():
+                await success_or_exit(
+                    c, two, Method.APPEND_ENTRIES, term=TERM, leader=2,
+                    prev_log_index=last, prev_log_term=TERM, entries=entry)
         await c.power_cut(1)
         replies = [one for one in c.frames[since:] if one.type == "REPLY"
                    and one.msg and one.msg.get("success")
@@ -78,7 +85,8 @@ async def append_to_full_disk(c: Cluster) -> None:
 async def disk_fills(c: Cluster) -> None:
     """The disk is full when an entry arrives, and heartbeats follow while the
     write is in progress. The first round lasts two minutes. In every second
-    round, space becomes free. Then the power fails."""
+    round, space becomes free, and in the last one a node that still runs must
+    serve the leader again. Each round ends with a power failure."""
     with c.hint("await_store_sync can return DISK_FULL. The node may then "
                 "exit, reply with an error, or retry after a pause."):
         await append_to_full_disk(c)

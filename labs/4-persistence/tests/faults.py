@@ -6,8 +6,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, List, Optional
 
-from conclave import RESTORE, SNAPSHOT, Failure, Method, test
+from conclave import RESTORE, SNAPSHOT, Cluster, Failure, Method, test
 from conclave.language._outages import BUDGET_MS, check_stalled_disk
+from conclave_lab_2_election._recovery import LEFT_BEHIND, reply_or_exit
 
 from .install import matches
 from .seat import Seat, sit, sit_again
@@ -59,6 +60,22 @@ async def grants(c: Any, seat: Seat, term: int) -> bool:
     return bool(msg and msg["granted"])
 
 
+async def _grants_together(c: Cluster, seat: Seat, term: int) -> List[bool]:
+    """Sends three copies of a RequestVote at once. At most one operation of the
+    disk fails, so each copy must get a reply."""
+    c.note(f"node {seat.id} sends three copies of a RequestVote for term {term}")
+    replies = await asyncio.gather(*(
+        reply_or_exit(c, seat, Method.REQUEST_VOTE, term=term, candidate=seat.id,
+                      last_log_index=1, last_log_term=1)
+        for _ in range(3)), return_exceptions=True)
+    with c.aside():
+        for reply in replies:
+            if isinstance(reply, BaseException):
+                raise reply
+    return [isinstance(reply, dict) and bool(reply.get("granted"))
+            for reply in replies]
+
+
 async def fill_up(c: Any, seat: Seat, term: int) -> int:
     """Votes of one term after the other, until the disk does not take one; a
     store that writes votes in one place takes all. Then there is room again.
@@ -105,15 +122,16 @@ async def _first_vote_fails(c: Any, two: Seat) -> List[Seat]:
       about="term-kept", safety=True)
 async def vote_on_bad_disk(c):
     """A candidate requests a vote from node 1 during a fault, and then asks
-    again. The fault is one of these: a sync fails, a write or a sync finds the
-    disk full, or node 1's process crashes. If the candidate gets the vote,
-    node 1 must remember that vote after a restart."""
+    again. The fault is one of these: a write or a sync fails or finds the
+    disk full, or node 1's process crashes. A node that still runs must reply.
+    If it grants the vote, it must remember that vote after a restart."""
     two, three = await sit(c, 2, 3)
     two, three = await _first_vote_fails(c, two)
     await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
     term = 10
-    for fault in ("a sync fails", "the next one fails", "full at a write",
-                  "full at a sync", "node 1 dies"):
+    for fault in ("a sync fails", "the next one fails", "a write fails",
+                  "full at a write", "full at a sync", "full, then an error",
+                  "node 1 dies"):
         term += 1
         c.may_give_up(1)
         if fault in ("full at a write", "full at a sync"):
@@ -121,11 +139,21 @@ async def vote_on_bad_disk(c):
             term = await fill_up(c, two, term)
         elif fault == "node 1 dies":
             two, three = await die_alone(c, two, term)
+        elif fault == "full, then an error":
+            await c.disk.set(1, full_at_sync=0)
+            term = await fill_up(c, two, term)
+            await c.disk.set(1, error_at=(1, 1))
+        elif fault == "a write fails":
+            await c.sleep(100)
+            await c.disk.set(1, error_at=(1, 1), op_us=3000)
         else:
-            await c.disk.set(1, fail_at=1 if fault == "a sync fails" else 2)
-        asked = [await grants(c, two, term) for _ in range(3)]
-        c.note(f"disk fault ({fault}): node 2 requests a vote for term {term} "
-               f"three times, and the vote is granted {sum(asked)} times")
+            await c.sleep(100)
+            await c.disk.set(1, fail_at=1 if fault == "a sync fails" else 2,
+                             op_us=3000)
+        asked = await _grants_together(c, two, term)
+        asked += await _grants_together(c, two, term)
+        c.note(f"disk fault ({fault}): the vote is granted {sum(asked)} times")
+        await c.disk.set(1, error_at=(0, 0), op_us=0)
         two, three = await sit_after_fault(c, 2, 3)
         msg = await three.ask_vote(term, 1, 1)
         c.check(not (any(asked) and msg["granted"]),
@@ -147,23 +175,31 @@ async def vote_on_bad_disk(c):
       about="power-cut", safety=True)
 async def file_on_bad_disk(c):
     """Between 1 and 4 commands arrive, and each command needs a new file.
-    Meanwhile, the n-th sync fails (the test tries n from 1 to 12). Then the
-    power fails."""
+    Meanwhile, the n-th sync fails (the test tries n from 1 to 12). A node that
+    still runs must reply. Then the power fails."""
     await leads(c)
     for n in range(1, 13):
         for count in range(1, 5):
+            is_stuck = False
             await c.disk.set(1, fail_at=n)
             c.may_give_up(1)
             for one in range(count):
                 made = await c.log.propose(1, b"%d %d %d" % (n, count, one)
                                            + bytes(3000), SOON_S)
                 if made.outcome == "GONE":
+                    is_stuck = not await c.ended(1, 0.1)
                     break
+            with c.aside():
+                c.check(not is_stuck, node=1, hint=LEFT_BEHIND,
+                        expected="after one failed sync, node 1 replies or exits",
+                        observed=f"a command got no reply for {SOON_S:g} s")
             await c.power_cut(1)
             await c.disk.set(1, fail_at=0)
             with c.hint("If the sync of a new file fails, its contents are "
                         "lost, so create the file again."):
                 await back(c)
+            if is_stuck:  # More waits would exceed the test's time limit.
+                return
 
 
 @test("A vote survives the removal of the file that it was written to",
@@ -304,10 +340,10 @@ SHORT = 10    # commands of which the log is not yet too long, and then is
 async def snapshot_without_room(c):
     """The test sends SNAPSHOT twice: the first time a sync fails, and the
     second time the disk is full. Then the log grows too long, and for a while
-    the disk has space for the log but not for a snapshot. Once space is freed,
-    a snapshot must be taken within seconds. Finally, the snapshot file is
-    deleted, and the node must not start without the entries that the snapshot
-    covered."""
+    the disk has space for the log but not for a snapshot. Some operations
+    also fail with an error. Once space is freed, a snapshot must be taken
+    within seconds. Finally, the snapshot file is deleted, and the node must
+    not start without the entries that the snapshot covered."""
     await leads(c)
     first = commands("first", SHORT, 300)
     await write(c, first)
@@ -334,8 +370,10 @@ async def snapshot_without_room(c):
             "nothing is proposed", observed=str(count),
             hint="After a failed snapshot, wait before the next attempt.")
     if not has_ended:
+        await c.disk.set(1, error_at=(1, 3))
         await c.sleep(22_000)
-    await c.disk.set(1, full=ROOM, op_us=0)
+        has_ended = not c.alive(1)
+    await c.disk.set(1, full=ROOM, op_us=0, error_at=(0, 0))
     if has_ended:  # perhaps before its log was long
         await back(c)
         await write(c, commands("again", SHORT // 2, 300))

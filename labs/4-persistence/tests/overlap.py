@@ -93,6 +93,24 @@ async def overlap(lead: Leader, event: Event, after_ms: int, crashes: bool
 
 
 # In the simulated world only: it needs a disk whose every step is slow.
+async def _deposed_while_waiting(lead: Leader) -> None:
+    """A chunk waits for node 1's own snapshot, and meanwhile its term ends.
+    The next leader's transfer must complete."""
+    c = lead.c
+    await lead.go_on()
+    await c.disk.set(1, sync_us=50_000)
+    taking = asyncio.ensure_future(lead.snapshot())
+    await c.sleep(10)
+    waiting = asyncio.ensure_future(
+        lead.chunk(lead.transfer(lead.top + 1, next_state(lead), 2)))
+    await c.sleep(10)
+    lead.term += 1
+    await asyncio.gather(taking, waiting, lead.three.append(lead.term))
+    await c.disk.set(1, sync_us=0)
+    with c.hint("Check what a chunk of a deposed leader leaves behind."):
+        await lead.finish(lead.transfer(lead.top + 1, next_state(lead), 2, lead.three))
+
+
 @test("Replies stay correct when requests arrive during an installation",
       part="B", points=1, peers=[2, 3], config={**CALM, "apply_ms": 3},
       worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks", safety=True)
@@ -102,7 +120,8 @@ async def any_step_overlaps(c: Cluster) -> str:
     is one of these: RequestVote, entries that end before or after the
     snapshot, a higher commit index, a duplicate chunk, the next leader's
     snapshot, or SNAPSHOT. The follower then either keeps running, or loses
-    power right after its reply to the last chunk."""
+    power right after its reply to the last chunk. Finally, a chunk's leader is
+    deposed while the follower takes a snapshot."""
     lead = await begin(c)
     tried = 0
     for event, crashes, stride in (
@@ -117,6 +136,8 @@ async def any_step_overlaps(c: Cluster) -> str:
                 break
         await lead.go_on()
         await lead.restart()
+    with c.aside():
+        await _deposed_while_waiting(lead)
     return f"{tried} interleavings"
 
 

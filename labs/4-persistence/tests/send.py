@@ -268,7 +268,8 @@ async def deposed_by_chunk(c):
 async def transfer_broken_off(c):
     """The follower falls silent in the middle of a transfer, for a minute in
     the simulator. Its stream breaks, and it loses the chunks that it had. The
-    follower must receive the whole snapshot from the start."""
+    follower must receive the whole snapshot from the start. The transfer must
+    also continue if the last chunk fails."""
     three, _, following = await lead_with_snapshot(c)
     try:
         for _ in range(2):
@@ -294,6 +295,11 @@ async def transfer_broken_off(c):
                 observed=f"node 3 received {len(have)} bytes but no final "
                          "chunk; the last request had offset "
                          f"{frame.msg['offset']}")
+        c.note("node 3 replies to the last chunk with an error")
+        await three.asked_on.reply(frame, outcome=FAILED, text="no space")
+        await next_chunk(c, three, frame.msg["offset"])
+        c.note("node 3 does not reply to the next chunk")
+        await next_chunk(c, three, frame.msg["offset"])
     finally:
         following.cancel()
 

@@ -299,6 +299,13 @@ class Stalls:
                 observed=f"node 1 returned {describe_reply(reply)}",
                 violates=one._violates(self.c, reply))
 
+    async def _repeat_reads(self) -> None:
+        """The stall continues, so the cancelled reads must fail again."""
+        self.c.note("the clients repeat their reads")
+        self.asks = [ask for ask in self.asks if ask.is_read()]
+        self.tasks = [asyncio.ensure_future(self._send(ask)) for ask in self.asks]
+        await self.check_cancelled()
+
     def _check_answer(self, one: Ask, reply: Any) -> None:
         if reply is _GAVE_UP:
             return
