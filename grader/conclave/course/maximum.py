@@ -44,4 +44,5 @@ def note(root: pathlib.Path, labs: Sequence[str]) -> str:
         return ""
     return "The tests' official maximum is " + ", ".join(
         f"{most.text('points')} for {lab}" for lab, most in found) + \
-        ". Only official grading runs the hidden tests."
+        ". Only official grading runs the hidden tests, and it uses other " \
+        f"seeds. To try more, run: grader/grade {found[-1][0]} --repeat 5"
