@@ -1,6 +1,9 @@
 """Lab 16's oracle, its explanations, and how it cuts files into splits."""
 
+import bz2
+import gzip
 import importlib
+import lzma
 import pathlib
 import random
 import tempfile
@@ -10,6 +13,7 @@ from unittest import mock
 
 from conclave import BadBytes, Frame
 from conclave.course import discover
+from conclave.processes.process import KEEP_TAIL_LINES, Log, LogLine
 from paths import ROOT
 
 discover.load_all(ROOT / "labs", ["mapreduce"])
@@ -17,6 +21,7 @@ charts, explain, files, inputs, oracle, protocol = (
     importlib.import_module(f"conclave_lab_16_mapreduce._{name}")
     for name in ("chart", "explain", "files", "inputs", "oracle", "protocol")
 )
+logs = importlib.import_module("conclave_lab_16_mapreduce._logs")
 
 
 def generators(count=30):
@@ -134,6 +139,26 @@ class Explanations(unittest.TestCase):
         )
 
 
+class Logs(unittest.TestCase):
+    def test_each_printed_line_is_shown_once_or_counted(self):
+        log = Log()
+        printed = logs.Printed(2, log)
+        for count in 0, 150, 150, 1, KEEP_TAIL_LINES + 7, 3:
+            for number in range(count):
+                log.add(LogLine(0, f"0.1 n2 t0 stdout {number}"))
+            expected = [f"node 2: {number}" for number in range(count)]
+            if count > KEEP_TAIL_LINES:
+                expected[:7] = ["node 2: (lines left out: 7)"]
+            self.assertEqual(printed.new_lines(), expected)
+
+    def test_waits_omit_keepalives_and_printed_lines(self):
+        log, wait = Log(), "task waits for a reply since 5 ms"
+        for text in (wait, f"0.1 n2 t0 stdout my {wait}",
+                     "ping waits for sleep since 9 ms (sleep of 77 ms)"):
+            log.add(LogLine(0, text))
+        self.assertEqual(logs.logged_waits(log, 77), [wait])
+
+
 class Files(unittest.TestCase):
     def test_splits_have_every_line_once_and_whole(self):
         for rng in generators(200):
@@ -162,6 +187,29 @@ class Files(unittest.TestCase):
             for _, text in split
         ]
         self.assertLess(max(sizes) - min(sizes), 50)
+
+    def test_a_directory_and_the_output_of_find_name_each_file_once(self):
+        with tempfile.TemporaryDirectory() as top:
+            pathlib.Path(top, "sub").mkdir()
+            with self.assertRaisesRegex(files.BadInput, "no file in"):
+                files.names_in(top)
+            names = [f"{top}/a", f"{top}/sub/it's b"]
+            for name in names:
+                pathlib.Path(name).touch()
+            for lines in [top], names, [top, f"{top}/sub", *names]:
+                self.assertEqual(files.names_in("\n".join(lines)), names)
+            with mock.patch.object(files, "MAX_FILES", 1):
+                with self.assertRaisesRegex(files.BadInput, "limit of 1 "):
+                    files.names_in(top)
+
+    def test_only_compressed_and_wide_files_get_a_notice(self):
+        packed = [module.compress(b"text") for module in (bz2, gzip, lzma)]
+        wide = ["a word".encode(f"utf-16{end}") for end in ("", "le", "be")]
+        for kind, texts in ("compressed", packed), ("UTF-16", wide):
+            (notice,) = files.notices([(b"f", text) for text in texts])
+            self.assertIn(f"f (and 2 more) seems to be {kind}", notice)
+        for text in b"", b"BZh is a word", b"a\0b", "voilà".encode():
+            self.assertEqual(files.notices([(b"f", text)]), [])
 
     def test_names_and_limits(self):
         with tempfile.TemporaryDirectory() as top:

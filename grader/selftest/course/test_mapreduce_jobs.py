@@ -17,7 +17,7 @@ from paths import ROOT
 from shared_objects import share_objects
 from sim_world import holds
 
-SLOW = 24
+SLOW = 30
 
 discover.load_all(ROOT / "labs", ["mapreduce"])
 protocol = sys.modules["conclave_lab_16_mapreduce._protocol"]
@@ -83,6 +83,42 @@ class Command(unittest.TestCase):
         self.assertIn("voilà\tmy notes.txt".encode(), output)
         _, error = self.make("FILES=word.big", status=2)
         self.assertIn("a key has 262145 bytes, but the limit is", error)
+
+    def test_printf_and_notices_go_to_standard_error(self):
+        emit = 'emit_words(text, bytes_text("1"), pairs);'
+        self.work.solve("16-mapreduce", "12", lambda text: text.replace(
+            emit, f'printf("mapping\\n"); {emit}'))
+        (self.work.home / "wide").write_text("a", encoding="utf-16")
+        output, error = self.make("FILES=my notes.txt\nwide", "NODES=2")
+        self.assertEqual(len(output), 3)
+        self.assertIn("node 2: mapping\n", error)
+        self.assertIn("wide seems to be UTF-16", error)
+
+    def report(self, name, old, new):
+        self.work.solve("16-mapreduce", "12",
+                        lambda text: text.replace(old, new))
+        return " ".join(subprocess.run(
+            ["grader/grade", f"mapreduce/{name}", "--world", "sim",
+             "--no-memory-checks"], cwd=self.work.home, env=self.work.env,
+            capture_output=True, text=True).stdout.split())
+
+    def test_a_stalled_job_shows_the_waits_of_its_workers(self):
+        self.assertRegex(
+            self.report("silent_holder", ".timeout_ms = CALL_MS",
+                        ".timeout_ms = node_id() > 1 ? 600000 : CALL_MS"),
+            r"Nodes \d, \d, \d wait for a reply \(timeout of 600000 ms\) at "
+            r"mapreduce\.c:\d+")
+
+    def test_an_oversized_message_is_named_with_its_size(self):
+        padding = "static char pad[1 << 20]; put_bytes({}, bytes_of(pad, " \
+            "sizeof pad));"
+        for old, buffer, text in (
+            ("put_u8(&body, order->task);", "&body", "Run request of 1048585"),
+            ("put_u8(reply, result->state);", "reply", "Run reply of 1048577"),
+        ):
+            report = self.report("maps_on_worker", old,
+                                 old + padding.format(buffer))
+            self.assertIn(f"{text} bytes exceeds", report)
 
     def test_bad_arguments_are_refused_before_the_build(self):
         for variable, cause in (

@@ -85,7 +85,8 @@ def _run(root: pathlib.Path, options: argparse.Namespace) -> None:
     kind = _KINDS.get(options.job or "count")
     if kind is None:
         raise BadInput(f"JOB must be count or custom, but is '{options.job}'")
-    splits = files.cut(files.read(files.names_in(options.files)))
+    texts = files.read(files.names_in("\n".join(options.files)))
+    splits = files.cut(texts)
     with tempfile.TemporaryDirectory(
         prefix="job-", dir=root / build_word()
     ) as name:
@@ -103,6 +104,7 @@ def _run(root: pathlib.Path, options: argparse.Namespace) -> None:
         finally:
             if timeline := cluster.timeline():
                 _say(*timeline.lines())
+            _say(*files.notices(texts))
     if timeline is None:
         raise Failure(
             "the workers map", "await_job returned, but no split was mapped"
@@ -117,7 +119,8 @@ def _run(root: pathlib.Path, options: argparse.Namespace) -> None:
 
 def main(root: pathlib.Path, args: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(prog="make mapreduce")
-    for option in "--files", "--nodes", "--kill", "--job", "--submission":
+    parser.add_argument("--files", action="append", default=[])
+    for option in "--nodes", "--kill", "--job", "--submission":
         parser.add_argument(option, default="")
     try:
         _run(root, parser.parse_args(args))

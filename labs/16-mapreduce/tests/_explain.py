@@ -1,13 +1,16 @@
-"""Says what became of a split, a key or a lost message."""
+"""Says what became of a split, a key or a lost message, and what the workers
+wait for."""
 
 from __future__ import annotations
 
 import math
+import re
 import zlib
 from dataclasses import dataclass
-from typing import Dict, Optional, Sequence, Tuple
+from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
-from conclave import Frame
+from conclave import Frame, listed
+from conclave.observed import waits
 from conclave.observed.frames import method_name
 
 from ._chart import CUT_OFF, DOWN, PAUSED, Outage
@@ -16,6 +19,7 @@ from ._oracle import shown
 from ._protocol import Work
 
 _MAX_ATTEMPTS = 3  # that one sentence lists
+_OWN_FRAME = re.compile(r"16-mapreduce/(\S+:\d+)")
 _OUTAGES = {DOWN: "killed", PAUSED: "paused", CUT_OFF: "cut off"}
 _VERBS = {"running": "began", "done": "finished", "cancelled": "cancelled"}
 
@@ -137,3 +141,22 @@ def unrepeated_call(frames: Sequence[Frame], nodes: Sequence[int]) -> str:
                 " since"
             )
     return ""
+
+
+def longest_waits(by_node: Mapping[int, Sequence[str]]) -> str:
+    """Takes the result of c.waits for each worker. A handler's wait comes
+    last, because it usually waits for another coroutine."""
+    nodes_by_text: Dict[str, List[int]] = {}
+    for node, lines in by_node.items():
+        found = []
+        for wait in filter(None, map(waits.Wait.parse, lines)):
+            if frame := _OWN_FRAME.search(wait.stack):
+                text = f"{wait.what}{wait.limit} at {frame[1]}"
+                found.append((not wait.is_handler, wait.ms, text))
+        if found:
+            nodes_by_text.setdefault(max(found)[2], []).append(node)
+    return ". ".join(
+        f"{listed('Node', nodes)} {'wait' if nodes[1:] else 'waits'} for"
+        f" {text}"
+        for text, nodes in nodes_by_text.items()
+    )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import glob
 import os
+import re
 import shlex
 from typing import List, Sequence
 
@@ -12,30 +13,78 @@ from ._protocol import Pair
 MAX_BYTES = 32 << 20
 MAX_FILES = 10_000
 SPLITS = 32
+# How a file starts, what that shows, and the remedy.
+_FORMATS = (
+    (
+        rb"\x1f\x8b|BZh\d1AY&SY|\xfd7zXZ|\x28\xb5\x2f\xfd|PK\x03\x04",
+        "compressed",
+        "unpack it",
+    ),
+    (
+        rb"\xff\xfe|\xfe\xff|\0?(?:[^\0]\0){4}",
+        "UTF-16",
+        "convert it to UTF-8 with iconv",
+    ),
+)
 
 
 class BadInput(Exception):
     """Says what is wrong with the command's arguments or files."""
 
 
-def names_in(text: str) -> List[str]:
+def _names_in_line(line: str) -> List[str]:
     """Applies a shell's quotes, ~ and wildcards. A name that exists is taken
     as it is."""
-    if os.path.exists(text):
-        return [text]
+    if os.path.lexists(line):
+        return [line]
     try:
-        words = shlex.split(text)
+        words = shlex.split(line)
     except ValueError as error:
         raise BadInput(f"cannot read FILES: {str(error).lower()}") from None
-    if not words:
-        raise BadInput(
-            'name the input, as in: make mapreduce FILES="README.md docs/*.md"'
-        )
     names = []
     for word in words:
         path = os.path.expanduser(word)
         matches = [] if os.path.exists(path) else sorted(glob.glob(path))
         names += matches or [path]
+    return names
+
+
+def _files_below(directory: str) -> List[str]:
+    """Its regular files, at any depth."""
+
+    def refuse(error: OSError) -> None:
+        raise BadInput(f"cannot read {error.filename}: {error.strerror}")
+
+    found: List[str] = []
+    for parent, _, names in os.walk(directory, onerror=refuse):
+        paths = (os.path.join(parent, name) for name in names)
+        found += filter(os.path.isfile, paths)
+        if len(found) > MAX_FILES:
+            raise BadInput(
+                f"{directory} exceeds the limit of {MAX_FILES:,} files"
+            )
+    return sorted(found)
+
+
+def names_in(text: str) -> List[str]:
+    """A directory adds those of its files that are not named already, because
+    `find` lists both."""
+    named = []
+    for line in text.split("\n"):
+        named += _names_in_line(line)
+    if not named:
+        raise BadInput(
+            'name the input, as in: make mapreduce FILES="README.md docs/*.md"'
+        )
+    names = [name for name in named if not os.path.isdir(name)]
+    known = set(map(os.path.abspath, names))
+    for directory in filter(os.path.isdir, named):
+        for name in _files_below(directory):
+            if os.path.abspath(name) not in known:
+                known.add(os.path.abspath(name))
+                names.append(name)
+    if not names:
+        raise BadInput(f"there is no file in {named[0]}")
     if len(names) > MAX_FILES:
         raise BadInput(
             f"FILES names {len(names):,} files, but the limit is {MAX_FILES:,}"
@@ -61,6 +110,20 @@ def read(names: Sequence[str]) -> List[Pair]:
             )
         files.append((os.fsencode(name), text))
     return files
+
+
+def notices(files: Sequence[Pair]) -> List[str]:
+    """A line for each format whose raw bytes are not the text."""
+    lines = []
+    for start, kind, remedy in _FORMATS:
+        names = [name for name, text in files if re.match(start, text)]
+        if names:
+            more = f" (and {len(names) - 1:,} more)" if names[1:] else ""
+            lines.append(
+                f"Note: {os.fsdecode(names[0])}{more} seems to be {kind}, and"
+                f" the job got its raw bytes. To use its text, {remedy}."
+            )
+    return lines
 
 
 def cut(files: Sequence[Pair]) -> List[List[Pair]]:

@@ -6,6 +6,8 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
+import signal
+import sys
 import time
 from typing import Any, Dict, List, Optional, Sequence
 
@@ -16,10 +18,12 @@ from conclave.language.client import Client
 from conclave.worlds.real_node import RealNode
 
 from ._chart import DOWN, Outage, chart
+from ._logs import Printed, logged_waits
 from ._protocol import Pair, Work, input_commands, job_number, work_in
 
 COORDINATOR = 1
 IDLE_LIMIT_S = 60
+_KEEPALIVE_MS = 3_600_000
 _POLL_MS = 50
 _MAP_MS_WITH_KILL = 100
 
@@ -35,6 +39,7 @@ class Processes:
         self._clients: Dict[int, Client] = {}
         self._journals: Dict[int, List[Work]] = {}
         self._crashes: List[Failure] = []
+        self._printed: List[Printed] = []
         self._job = 0
         self._began_s = 0.0
         self.took_ms = 0.0
@@ -71,12 +76,24 @@ class Processes:
                     client.close()
                 for process in self._nodes.values():
                     await process.kill()
+                self._show_printed()
+                self._show_waits()
+
+    def _show_printed(self) -> None:
+        for printed in self._printed:
+            for line in printed.new_lines():
+                print(line, file=sys.stderr)
+
+    def _show_waits(self) -> None:
+        for node, process in self._nodes.items():
+            for line in logged_waits(process.log, _KEEPALIVE_MS):
+                print(f"node {node}: {line}", file=sys.stderr)
 
     async def _start(self, free_ports: Sequence[int]) -> None:
         """A large map blocks its node, so lab 1's keepalive would close its
         connections."""
         config = self._directory / "cluster.conf"
-        lines = [f"cluster {os.getpid()}", "keepalive_ms 3600000"]
+        lines = [f"cluster {os.getpid()}", f"keepalive_ms {_KEEPALIVE_MS}"]
         addresses = map(ports.address, free_ports)
         for node in self._ids:
             listen, client = next(addresses), next(addresses)
@@ -92,7 +109,8 @@ class Processes:
                 acts=False,
             )
         config.write_text("\n".join(lines) + "\n")
-        for process in self._nodes.values():
+        for node, process in self._nodes.items():
+            self._printed.append(Printed(node, process.log))
             process.is_graded = False
             process.launch(0, 1.0)
         for node, process in self._nodes.items():
@@ -126,6 +144,7 @@ class Processes:
                     patience = Patience(IDLE_LIMIT_S, 1)
                 self._journals[node] = work_in(node, lines, self._now_ms())
             self.took_ms = self._now_ms()
+            self._show_printed()
             if result:
                 return int(result[1])
             if victim in running and any(
@@ -134,6 +153,10 @@ class Processes:
                 running.remove(victim)
                 self.outages.append(Outage(victim, DOWN, self._now_ms()))
                 await self._nodes[victim].kill()
+        for node in {COORDINATOR, *running}:
+            self._nodes[node].running().signal(signal.SIGUSR1)
+            for _ in range(2):  # The first reply can precede the handler.
+                await self._ask(node, "PING")
         raise Failure(
             "the job ends",
             "the job has not ended, and no worker has computed anything for"

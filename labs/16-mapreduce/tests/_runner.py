@@ -9,8 +9,9 @@ from typing import Any, Callable, Dict, List, Optional, Sequence
 from conclave import BadBytes, Cluster, Failure, Frame, Patience, Table, rule
 
 from ._chart import chart
-from ._explain import Fates, unrepeated_call
+from ._explain import Fates, longest_waits, unrepeated_call
 from ._inputs import MARK, Job
+from ._logs import oversized
 from ._oracle import Difference, difference
 from ._protocol import TEST, Work, decode_pairs, input_commands, job_number
 from ._workers import Workers
@@ -182,11 +183,21 @@ class Runner:
         raise self.failure(
             expected,
             "it is still running",
+            self._oversized(),
             self.fates().obstacle(),
             self._idleness(),
             unrepeated_call(self._c.frames[self._first_frame:], nodes),
+            longest_waits(
+                {node: self._c.waits(node) for node in self.workers.healthy()}
+            ),
             node=None,  # A worker's wait may be what holds up the job.
         )
+
+    def _oversized(self) -> str:
+        for node in self._c.ids:
+            for sentence in oversized(node, self._c.node(node).log):
+                return sentence
+        return ""
 
     def _idleness(self) -> str:
         """Names the healthy worker that has had no work for longest."""
@@ -297,6 +308,7 @@ class Runner:
         raise self.failure(
             found.expected,
             found.observed,
+            self._oversized(),
             fates.of_split(found.split),
             fates.of_key(found.key),
             violates="exact_output" if is_unsafe else "",
