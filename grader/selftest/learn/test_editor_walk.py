@@ -174,7 +174,7 @@ class Walk(unittest.TestCase):
         text = self.see("demo", r"(?s)browser: .*/\n")
         address = re.search(r"http\S+/proxy/\d+/[\w-]+/", text.replace("\n", ""))
         editor.browser.do("Target.createTarget", url=address[0])
-        editor.in_new_tab("document.documentElement?.dataset.leader && fetch("
+        editor.in_new_tab("document.documentElement?.dataset.ready && fetch("
                           "'line', {method: 'POST', body: 'kill 2'})"
                           ".then(reply => reply.ok)")
         editor.press("quit\n")

@@ -11,6 +11,7 @@ import sys
 import tempfile
 import unittest
 import urllib.parse
+import urllib.request
 from unittest import mock
 
 from conclave.common import browser
@@ -135,6 +136,10 @@ class Pages(InTerminal):
             for address in local, expected:
                 self.assertEqual(
                     self.opened(address, VSCODE_PROXY_URI=proxy), expected)
+
+    def test_a_proxy_may_not_hold_back_a_response(self):
+        with urllib.request.urlopen(address_of(self.page)) as reply:
+            self.assertIn("no-transform", reply.headers["Cache-Control"])
 
     def test_a_remote_terminals_report_says_how_to_open_a_timeline(self):
         output = self.start(mock.patch("sys.stdout"))
