@@ -14,13 +14,13 @@ from ..course import kit
 from ..submissions import begun
 
 _NAME = "compile_commands.json"
-_SKIP = ("# Generated: Go to Definition skips labs that you have not started.\n"
+_SKIP = ("# Generated: Go to Definition skips labs that are not started.\n"
          "Index:\n  Background: Skip\nIf:\n  PathMatch: ")
 
 
 def refresh(root: pathlib.Path) -> None:
-    """Writes the files that are missing or stale. Failures are ignored, because
-    grading does not need them."""
+    """Writes the files that are missing or stale. Failures are ignored,
+    because grading does not need them."""
     if (root / kit.ORIGINALS).is_file():  # It is a student's copy.
         with contextlib.suppress(OSError):
             _hide_stubs(root)

@@ -107,10 +107,11 @@ class Walk(unittest.TestCase):
         self.begin(1, 3)
         self.replace("await_all", STUB, "struct job jobs[MAX_FAN_OUT];")
         self.see_error()
-        self.replace("await_all", "return", "for (int i = 0; i < count; i++) {",
-                     "jobs[i] = (struct job){await_work, arg, i};",
-                     "future_start(&jobs[i].future, await_job, &jobs[i]);", "}",
+        self.replace("await_all", "return",
                      "for (int i = 0; i < count; i++) {",
+                     "jobs[i] = (struct job){await_work, arg, i};",
+                     "future_start(&jobs[i].future, await_job, &jobs[i]);",
+                     "}", "for (int i = 0; i < count; i++) {",
                      "await_future(&jobs[i].future, &outcomes[i]);", "}",
                      "return OK;")
         self.replace("", "\nint await_all", "", "struct job {",
@@ -124,7 +125,8 @@ class Walk(unittest.TestCase):
     def test_lab_2(self):
         self.start(self.second, "2-election/election.c")
         self.begin(2, 1)
-        self.replace("election_saw_term", STUB, "if (term > raft.current_term) {")
+        self.replace("election_saw_term", STUB,
+                     "if (term > raft.current_term) {")
         self.see_error()
         self.editor.type("\n        set_vote(term, NO_NODE);"
                          "\n        set_role(FOLLOWER, NO_NODE);\n    }")
@@ -137,9 +139,11 @@ class Walk(unittest.TestCase):
                      "is_free = true;")
         self.replace("await_vote", STUB, "election_saw_term(args.term);",
                      "answer.granted = may_vote_for(&args);",
-                     "answer.term = raft.current_term;", "if (answer.granted) {",
+                     "answer.term = raft.current_term;",
+                     "if (answer.granted) {",
                      "set_vote(args.term, args.candidate);", "}",
-                     "if (await_store_sync() != OK) {", "return RPC_FAILED;", "}")
+                     "if (await_store_sync() != OK) {",
+                     "return RPC_FAILED;", "}")
         self.see_failure()
         self.editor.press("d")
         self.editor.in_new_tab("document.body?.innerText.includes('is_free')")
@@ -149,7 +153,8 @@ class Walk(unittest.TestCase):
         self.finish()
 
         self.begin(2, 3)
-        self.replace("is_up_to_date", STUB, "uint64_t last = store_last_index();")
+        self.replace("is_up_to_date", STUB,
+                     "uint64_t last = store_last_index();")
         self.replace("is_up_to_date", "return",
                      "return args->last_log_index >= last;")
         self.see_failure()
@@ -171,9 +176,11 @@ class Walk(unittest.TestCase):
         editor.in_new_tab("!!document.querySelector('#picture svg')")
         editor.interrupt()
         editor.press("clear; make demo LAB=election NODES=3 | cat\n")
-        text = self.see("demo", r"(?s)browser: .*/\n")
-        address = re.search(r"http\S+/proxy/\d+/[\w-]+/", text.replace("\n", ""))
+        text = self.see("demo", "`help`")
+        address = re.search(r"http\S+/proxy/\d+/[\w-]+/",
+                            text.replace("\n", ""))
         editor.browser.do("Target.createTarget", url=address[0])
+        # The page is ready when it has received events.
         editor.in_new_tab("document.documentElement?.dataset.ready && fetch("
                           "'line', {method: 'POST', body: 'kill 2'})"
                           ".then(reply => reply.ok)")
