@@ -36,7 +36,6 @@ class Walk(unittest.TestCase):
     def setUpClass(cls):
         PICTURES.mkdir(parents=True, exist_ok=True)
         cls.first = Workspace(cls.addClassCleanup)
-        cls.second = Workspace(cls.addClassCleanup, "FROM=2")
         cls.editor = Editor(cls.addClassCleanup, cls.first)
 
     def start(self, work, file):
@@ -123,7 +122,8 @@ class Walk(unittest.TestCase):
         self.finish("q")
 
     def test_lab_2(self):
-        self.start(self.second, "2-election/election.c")
+        work = Workspace(self.addClassCleanup, "FROM=2")
+        self.start(work, "2-election/election.c")
         self.begin(2, 1)
         self.replace("election_saw_term", STUB,
                      "if (term > raft.current_term) {")

@@ -30,6 +30,7 @@ _SETTINGS = {
     "extensions.autoCheckUpdates": False, "telemetry.telemetryLevel": "off"}
 _CODES = {"Enter": 13, "End": 35, "Home": 36, "c": 67, "F1": 112}
 _CONTROL, _SHIFT = 2, 8
+_PALETTE_TRIES = 20
 _ROWS = ("[...document.querySelectorAll('.editor-instance .xterm-rows > div')]"
          ".map(row => row.textContent.replaceAll('\\u00a0', ' ').trimEnd())")
 
@@ -86,16 +87,28 @@ class Editor:
                 windowsVirtualKeyCode=_CODES[name])
 
     def _pick(self, text, label):
-        """Types into the command palette, and takes its first offer."""
-        self._key("F1")
-        self.browser.until("!!document.activeElement.closest("
-                           "'.quick-input-box')")
-        self.browser.run("document.activeElement.select()")
-        self.browser.do("Input.insertText", text=text)
-        self.browser.until(
-            "document.querySelector('.quick-input-list .focused')"
-            f"?.textContent.includes({label!r})")
-        self._key("Enter")
+        """Types into the command palette, and takes its first offer. While
+        the editor starts, it may close the palette or lack its tasks."""
+        for _ in range(_PALETTE_TRIES):
+            self._key("F1")
+            if not self._soon("!!document.activeElement.closest("
+                              "'.quick-input-box')"):
+                continue
+            self.browser.run("document.activeElement.select()")
+            self.browser.do("Input.insertText", text=text)
+            if self._soon("document.querySelector('.quick-input-list "
+                          f".focused')?.innerText.includes({label!r})"):
+                self._key("Enter")
+                return
+        raise AssertionError(f"the palette does not offer {label}:\n"
+                             + self.browser.run("document.body.innerText"))
+
+    def _soon(self, script):
+        for _ in range(30):
+            if self.browser.run(script):
+                return True
+            time.sleep(0.3)
+        return False
 
     def run_task(self, name):
         self._pick(f"task {name}", name)
