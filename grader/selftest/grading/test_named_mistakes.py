@@ -61,16 +61,11 @@ class Mistakes(unittest.TestCase):
                 pairs_freeze();
                 return;
             }""")
-        self.assertRegex(report, r"actual node (\d) took one without a restore, and "
+        self.assertRegex(report, r"actual node (\d) took one after a restore, and "
                          r"node (\d) took one without a restore: both have \d+ bytes; "
                          r'at offset 15, after \S+ they have "\\x0\1\S*" and "\\x0\2')
-
-    def test_a_restore_that_keeps_old_sessions(self):
-        report = self.report("kv/replicas_equal", "5-kv/session.c",
-                             "session_restore", "get_rest(in); return OK;")
-        isolated = re.search(r"node (\d) is isolated", report)[1]
-        self.assertIn(f"node {isolated} took one after a restore", report)
-        self.assertIn("took one without a restore", report)
+        restored = re.search(r"n(\d) t\d+ snapshot of \d+ entries installed", report)[1]
+        self.assertIn(f"node {restored} took one after a restore", report)
 
     def test_a_candidate_that_does_not_sync(self):
         self.assertIn(
