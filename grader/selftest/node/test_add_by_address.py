@@ -12,7 +12,7 @@ import unittest
 from cluster_bench import started
 from conclave.common import ports
 from machines import Machines
-from sim_world import ROOT, real_node
+from sim_world import ROOT, make, real_node
 from store_client import Store, wait_until
 
 SLOW = 5
@@ -116,6 +116,14 @@ class AddByAddress(unittest.TestCase):
         self.wait_for_echo()
         self.machines.processes[4].send_signal(signal.SIGSTOP)
         self.wait_for_reply(address, "timed out")
+
+    def test_starter_code_is_not_blamed_on_the_network(self):
+        out = self.machines.where / "out"
+        make("node-rpc", "STAGES=labs", f"OUT={out}")
+        self.machines.program = out / "node-rpc"
+        self.machines.start(1)
+        self.assertIn("has not called stream_open",
+                      self.ask("GROUP.ADDAT", 4, self.machines.free_address()))
 
     def test_only_a_vacant_id_takes_an_address(self):
         self.machines.start(1)
