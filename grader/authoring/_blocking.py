@@ -12,11 +12,12 @@ _LAZY = ("wasted work", "overload")  # Such a bug may skip the point of a lab.
 
 
 def is_slip(bug: Planted) -> bool:
-    return isinstance(bug, Bug) and bug.harm == MINOR and bug.breaks not in _LAZY
+    return (isinstance(bug, Bug) and bug.harm == MINOR
+            and bug.breaks not in _LAZY)
 
 
 def blocked_percent(tests: Sequence[Test], failed: Iterable[str]) -> float:
-    """The share of the points whose tests do not run if those in `failed` fail."""
+    """The share of the points whose tests need a test in `failed`."""
     lost, points = set(failed), 0
     for test in tests:  # A test is listed after its prerequisites.
         if lost.intersection(test.needs):

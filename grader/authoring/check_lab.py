@@ -235,26 +235,29 @@ class _Lab:
                                   seed=1, jobs=1)
 
     def blocking(self, bug: planted.Planted) -> str:
-        """Grades a planted bug on the prerequisites. Returns a warning or ""."""
-        tests = self._course.tests
+        """Grades a planted bug on the prerequisites. Returns any warning."""
+        def blocked(*failed: str) -> float:
+            return _blocking.blocked_percent(self._course.tests, failed)
+
         needed = {discover.test_id(self._course.lab, test): test.name
-                  for test in tests if _blocking.blocked_percent(tests, [test.name])}
+                  for test in self._course.tests if blocked(test.name)}
         if not needed:
             return ""
         try:
-            results = self._grade("--submission", str(self._scratch / bug.name),
-                                  "--world", SIM, accepted=[0, 1], only=list(needed))
+            results = self._grade(
+                "--submission", str(self._scratch / bug.name), "--world", SIM,
+                accepted=[0, 1], only=list(needed))
         except GraderError as error:
             return f"cannot tell which tests {bug.name} blocks: {error}"
-        failed = [needed[result["name"]] for result in results
-                  if result["name"] in needed and scoring.outcome_of(result).has_failed]
-        percent = _blocking.blocked_percent(tests, failed)
-        if percent <= _blocking.MAX_PERCENT:
+        failed = [needed[test.name]
+                  for test in map(scoring.outcome_of, results)
+                  if test.name in needed and test.has_failed]
+        if blocked(*failed) <= _blocking.MAX_PERCENT:
             return ""
-        worst = max(failed, key=lambda name: _blocking.blocked_percent(tests, [name]))
-        return (f"the minor bug {bug.name} fails the prerequisite {worst}, and blocks "
-                f"{percent:.0f}% of the lab's points. Put that check in c.aside(), "
-                "or name the test in behind instead of needs.")
+        return (f"the minor bug {bug.name} fails the prerequisite "
+                f"{max(failed, key=blocked)}, and blocks "
+                f"{blocked(*failed):.0f}% of the lab's points. Put that check "
+                "in c.aside(), or name the test in behind instead of needs.")
 
     def _planted(self, kind: type, directory: str, verb: str) -> _Outcome:
         chosen = [one.name for one in self._patches if isinstance(one, kind)]

@@ -62,7 +62,8 @@ class RunningChecks:
         self._groups = groups
         self._leaders: Dict[Tuple[int, int], Frame] = {}
         self._votes: Dict[Tuple[int, int], Tuple[int, Frame]] = {}
-        self._first: Dict[int, Dict[Tuple[bool, int], Tuple[int, Act, str]]] = {
+        self._first: Dict[int, Dict[Tuple[bool, int],
+                                    Tuple[int, Act, str]]] = {
             group: {} for group in groups.values()
         }
         self._restored: Dict[int, bool] = {}
@@ -84,7 +85,8 @@ class RunningChecks:
 
     def check_acts(self, node: int, acts: List[Act]) -> Iterator[Violation]:
         group, applied = self._groups[node], self._applied[node]
-        yield from _other_than_elsewhere({node: acts}, 0, self._first[group], self._restored)
+        yield from _other_than_elsewhere({node: acts}, 0, self._first[group],
+                                         self._restored)
         steps = [act for act in acts if act.kind != SNAPSHOT]
         if not steps:
             return

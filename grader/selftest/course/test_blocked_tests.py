@@ -26,7 +26,8 @@ class Share(unittest.TestCase):
     def test_each_blocked_test_counts_once_and_its_cause_does_not(self):
         for failed, percent in (("", 0), ("d", 0), ("c", 6), ("b", 12),
                                 ("a", 20), ("bc", 18), ("abc", 20)):
-            self.assertEqual(_blocking.blocked_percent(self.TESTS, failed), percent)
+            self.assertEqual(_blocking.blocked_percent(self.TESTS, failed),
+                             percent)
 
     def test_a_lab_without_points_has_none_to_block(self):
         self.assertEqual(_blocking.blocked_percent([], ["a"]), 0)
@@ -59,4 +60,5 @@ class OurLabs(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             scratch = pathlib.Path(directory)
             planted.plant(bug, ROOT, scratch / bug.name)
-            return check_lab._Lab(ROOT, course.lab.folder, [], scratch).blocking(bug)
+            lab = check_lab._Lab(ROOT, course.lab.folder, [], scratch)
+            return lab.blocking(bug)

@@ -113,13 +113,15 @@ class Judged(unittest.TestCase):
 
     def test_different_states_name_a_restore_since_the_last_start(self):
         restore = [STARTED, Act(RESTORE, 1, 1)]
-        self.acts[1] = [*restore, Act(APPLY, 2, 1), Act(SNAPSHOT, 2, 1, hash=7)]
+        self.acts[1] = [*restore, Act(APPLY, 2, 1),
+                        Act(SNAPSHOT, 2, 1, hash=7)]
         self.acts[2] = [*restore, STARTED, Act(APPLY, 1, 1), Act(APPLY, 2, 1),
                         Act(SNAPSHOT, 2, 1, hash=8)]
         found, = afterwards.violations(self.record, self.acts, GROUPS)
         self.assertEqual(found.observed,
-                         "at index 2, the snapshot of node 1 (from term 1, after a "
-                         "restore) differs from that of node 2 (from term 1)")
+                         "at index 2, the snapshot of node 1 (from term 1, "
+                         "after a restore) differs from that of node 2 (from "
+                         "term 1)")
 
     def test_nothing_is_judged_where_nobody_is_elected(self):
         self.leads(1, 2, 4)

@@ -61,10 +61,12 @@ class Mistakes(unittest.TestCase):
                 pairs_freeze();
                 return;
             }""")
-        self.assertRegex(report, r"actual node (\d) took one after a restore, and "
-                         r"node (\d) took one without a restore: both have \d+ bytes; "
-                         r'at offset 15, after \S+ they have "\\x0\1\S*" and "\\x0\2')
-        restored = re.search(r"n(\d) t\d+ snapshot of \d+ entries installed", report)[1]
+        self.assertRegex(
+            report, r"actual node (\d) took one after a restore, and node "
+            r"(\d) took one without a restore: both have \d+ bytes; at "
+            r'offset 15, after \S+ they have "\\x0\1\S*" and "\\x0\2')
+        restored = re.search(r"n(\d) t\d+ snapshot of \d+ entries installed",
+                             report)[1]
         self.assertIn(f"node {restored} took one after a restore", report)
 
     def test_a_candidate_that_does_not_sync(self):

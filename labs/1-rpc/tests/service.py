@@ -135,7 +135,8 @@ async def overload(c):
         c.check(reply.get("body") == b"in", expected="the four admitted "
                                                      "requests are answered",
                 observed=short(reply))
-    reply = await seat.call(Service.ECHO, body=b"in again", client=7, sequence=4)
+    reply = await seat.call(Service.ECHO, body=b"in again",
+                            client=7, sequence=4)
     c.check(reply.get("body") == b"in again", observed=short(reply),
             expected="a new request is served after the four have finished")
     with c.aside():

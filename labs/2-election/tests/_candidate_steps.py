@@ -64,7 +64,7 @@ async def candidate_syncs(c: Cluster) -> None:
     """The node crashes half a second after it has become a candidate."""
     await sit(c, 2, 3)
     await c.sleep(c.config["election_max_ms"] + 500)
-    await _check_state(c, "A candidate starts a new term, and votes for itself.",
+    await _check_state(c, "A candidate votes for itself in a new term.",
                        term=1, voted_for=1)
     c.note("node 1 has voted for itself in term 1")
     await c.restart(1)
@@ -72,7 +72,8 @@ async def candidate_syncs(c: Cluster) -> None:
     with c.story.quiet():
         term, vote = (await c.status(1))["term"], await c.cmd(1, "VOTEDFOR")
     c.check((term, vote) == (1, 1), node=1,
-            expected="after a crash, node 1 remembers its vote for itself in term 1",
+            expected="after a crash, node 1 remembers its vote for itself "
+                     "in term 1",
             observed=f"it was in term 1, crashed, and restarted in term {term}"
                      + ("" if vote == 1 else " without that vote"),
             hint="Spawn a coroutine that calls await_store_sync.")
@@ -95,7 +96,8 @@ async def every_election_syncs(c: Cluster) -> None:
     await c.restart(1)
     await sit(c, 2, 3)
     found = (await c.status(1))["term"]
-    c.check(found >= 2, expected="after a crash, node 1 remembers its election in term 2",
+    c.check(found >= 2,
+            expected="after a crash, node 1 remembers its election in term 2",
             observed=f"it crashed, and restarted in term {found}",
             hint="Each election needs a sync that starts after its vote.")
 

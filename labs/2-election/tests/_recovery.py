@@ -7,8 +7,8 @@ from typing import Any, Dict, Optional
 from conclave import Cluster, Failure, Seat
 from conclave.language._outages import BUDGET_MS
 
-LEFT_BEHIND = ("Check what a failed sync leaves behind, such as a flag, a lock, "
-               "a saved error, or callers that still wait.")
+LEFT_BEHIND = ("Check what a failed sync leaves behind, such as a flag, a "
+               "lock, a saved error, or callers that still wait.")
 _ATTEMPTS = 10
 _PAUSE_MS = 500
 
@@ -39,6 +39,8 @@ async def success_or_exit(c: Cluster, seat: Seat, method: int, **fields: Any
         if reply is None or reply["outcome"] == 0:
             return reply
         await c.sleep(_PAUSE_MS)
-    raise Failure("node 1 serves the repeated request, because its disk works again",
+    raise Failure("node 1 serves the repeated request, because its disk "
+                  "works again",
                   f"it replied with an error {_ATTEMPTS} times in "
-                  f"{_ATTEMPTS * _PAUSE_MS // 1000} s", node=1, hint=LEFT_BEHIND)
+                  f"{_ATTEMPTS * _PAUSE_MS // 1000} s",
+                  node=1, hint=LEFT_BEHIND)

@@ -108,7 +108,8 @@ async def _deposed_while_waiting(lead: Leader) -> None:
     await asyncio.gather(taking, waiting, lead.three.append(lead.term))
     await c.disk.set(1, sync_us=0)
     with c.hint("Check what a chunk of a deposed leader leaves behind."):
-        await lead.finish(lead.transfer(lead.top + 1, next_state(lead), 2, lead.three))
+        await lead.finish(lead.transfer(lead.top + 1, next_state(lead), 2,
+                                        lead.three))
 
 
 @test("Replies stay correct when requests arrive during an installation",

@@ -303,7 +303,8 @@ class Stalls:
         """The stall continues, so the cancelled reads must fail again."""
         self.c.note("the clients repeat their reads")
         self.asks = [ask for ask in self.asks if ask.is_read()]
-        self.tasks = [asyncio.ensure_future(self._send(ask)) for ask in self.asks]
+        self.tasks = [asyncio.ensure_future(self._send(ask))
+                      for ask in self.asks]
         await self.check_cancelled()
 
     def _check_answer(self, one: Ask, reply: Any) -> None:
