@@ -77,7 +77,7 @@ def names_in(text: str) -> List[str]:
             'name the input, as in: make mapreduce FILES="README.md docs/*.md"'
         )
     names = [name for name in named if not os.path.isdir(name)]
-    known = set(map(os.path.abspath, names))
+    known = {os.path.abspath(name) for name in names}
     for directory in filter(os.path.isdir, named):
         for name in _files_below(directory):
             if os.path.abspath(name) not in known:
