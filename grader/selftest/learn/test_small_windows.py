@@ -1,0 +1,168 @@
+"""`make learn` in an editor's panel, and with an editor that saves while the
+student types. A model replaces the grader."""
+
+import itertools
+import os
+import random
+import re
+from unittest import mock
+
+from conclave.course import tasks
+from conclave.learn import markdown, screen, window
+from conclave.learn.check import Outcome
+from paths import ROOT
+from test_learn_screens import text
+from test_short_report import WithScreen, grade_of, outcome_of, random_failure
+
+SLOW = 5
+ERROR = "election.c:7:3: error: 'ra' undeclared"
+BROKEN = Outcome(builds=False, problem=[
+    "Your code does not build:", f"labs/2-election/{ERROR}", *["  |"] * 40])
+SMALL, LARGE = "if (term > ra) {", "int a;\nint b;\nint c;\n"
+
+
+def failure(seed=3):
+    return outcome_of(grade_of(random_failure(random.Random(seed))))
+
+
+class Typing(WithScreen):
+    def begin(self, size=(89, 13), keys=""):
+        self.skeleton = (ROOT / "labs/2-election/election.c").read_text()
+        self.file.write_text(self.skeleton)
+        self.open(self.start())
+        self.size = size
+        self.text()
+        for key in keys:
+            self.press(key)
+
+    def press(self, key):
+        self.screen._press(key)
+        return self.text()
+
+    def save(self, code, outcome=BROKEN, above=""):
+        self.file.write_text(above + re.sub(
+            r"/\* Your code here; set_vote.*", code, self.skeleton))
+        self.screen._saved()
+        self.text()
+        self.session.finish(self.session.job(), outcome)
+        return self.text()
+
+    def test_the_task_stays_where_it_was_read(self):
+        for size, keys in (((89, 13), ["down"] * 6), ((74, 24), ["down"] * 2),
+                           ((56, 39), "hh")):
+            self.begin(size, keys)
+            task = self.text().rpartition("\n--")[0].rstrip()
+            for code, outcome, status in (
+                    (SMALL, BROKEN, ERROR), (LARGE, failure(), "Not yet"),
+                    (SMALL, BROKEN, ERROR)):
+                shown = self.save(code, outcome)
+                self.assertEqual(shown[:len(task)], task)
+                self.assertIn(status, shown.rpartition("\n--")[2])
+                self.assertRegex(self.press("c"), "does not build|<expected>")
+
+    def test_a_wrong_guess_costs_one_key(self):
+        for first, then in itertools.product((SMALL, LARGE), repeat=2):
+            self.begin()
+            self.assertEqual("  |" in self.save(first), first == LARGE)
+            self.assertEqual("  |" in self.press("Tab"), first == SMALL)
+            for code in then, SMALL, LARGE:
+                self.assertEqual("  |" in self.save(code), first == SMALL)
+
+    def test_a_small_fix_of_a_reported_error_opens_the_report(self):
+        self.begin()
+        self.save(LARGE)
+        self.assertIn("  |", self.save(LARGE + SMALL))
+
+    def test_a_small_edit_after_done_opens_the_report(self):
+        self.begin()
+        self.save(LARGE, Outcome({"election/1": True}))
+        self.assertIn("  |", self.save(LARGE + SMALL))
+
+    def test_a_pasted_helper_leaves_the_task(self):
+        self.begin()
+        self.assertNotIn("  |", self.save(r"\g<0>", above=LARGE))
+
+    def test_keys_and_line_numbers_follow_the_code(self):
+        self.begin((100, 40))
+        (_, line, _), = screen.places(self.session.progress, self.session.step)
+        self.assertIn(f"election.c:{line + 2}  election_saw_term",
+                      self.save(SMALL, above="\n\n"))
+        self.assertFalse(
+            self.session.progress.code("2-election").has_own_design)
+        self.assertIn("h:test's hint", self.save(LARGE, failure()))
+        self.assertIn("failed (press c)", self.text())
+        self.screen._checks = mock.Mock(activity="busy", _loop=lambda: None)
+        self.assertNotIn("busy", self.text())
+        self.assertIn("Press n", self.save(";", Outcome({"election/1": True})))
+
+    def test_an_error_without_a_line_is_shown(self):
+        self.begin()
+        self.assertIn("f is not defined", self.save(
+            SMALL, Outcome(builds=False, problem=["f is not defined"])))
+
+    def test_a_model_answer_stays_while_it_is_copied(self):
+        for code in SMALL, LARGE:
+            self.begin()
+            self.screen._model = mock.Mock(
+                lines=lambda width: [screen.Line("the answer")],
+                footer=lambda: [screen.Line("m:back")])
+            self.assertIn(ERROR, self.save(code))
+            self.assertEqual("the answer" in self.text(), code == SMALL)
+
+    def test_the_reply_to_an_early_n_ends_with_the_check(self):
+        for passed in False, True:
+            self.begin(keys="cn")
+            self.assertIn("Press n again", self.text())
+            self.screen._terminal.fileno = lambda: 0
+            self.screen._saves.wait = lambda *_: []
+            self.screen._checks.read = lambda _: [
+                (self.session.job(), Outcome({"election/1": passed}))]
+            self.screen._wait()
+            self.assertNotRegex(self.text(), "Press n again|not done yet")
+
+
+class Panel(WithScreen):
+    def test_a_failure_begins_with_expected_and_actual(self):
+        self.open(self.start())
+        for seed in range(10):
+            self.check(failure(seed))
+            for self.size in (44, 13), (89, 13), (200, 13):
+                self.assertRegex(self.text(), r"(?s)^  expected .*</expected>"
+                                              r"\n  actual .*</actual>")
+
+    def test_the_first_screen_explains_its_count(self):
+        self.assertNotIn("The bar", text(screen.header(self.start("rpc/0a"))))
+        (self.labs / ".rounds").touch()
+        self.assertIn("52 steps. The bar counts the 22 of round 1",
+                      text(screen.header(self.start("rpc/0a"))))
+        self.assertNotIn("The bar", text(screen.header(self.start("rpc/0b"))))
+
+    def test_a_low_terminal_of_vs_code_names_the_task_if_it_exists(self):
+        (self.top / ".vscode").mkdir()
+        for program, label in itertools.product(("tmux", "vscode"),
+                                                ("Grade", "Learn")):
+            (self.top / ".vscode/tasks.json").write_text(f'"{label}"')
+            with mock.patch.dict(os.environ, TERM_PROGRAM=program):
+                tip = window._tip(self.top)
+            self.assertEqual(bool(tip), program == "vscode")
+            self.assertEqual("Learn" in tip, program + label == "vscodeLearn")
+        with mock.patch.object(window, "_tip", return_value=tip):
+            self.open(self.start())
+        self.assertNotIn(tip, self.text())
+        self.size = 89, 13
+        self.assertIn(tip, self.text())
+        self.screen._press("down")
+        self.assertNotIn(tip, self.text())
+
+    def test_no_code_of_a_step_wraps_at_74_columns(self):
+        too_long = []
+        for path in ROOT.glob("labs/*/tasks.ini"):
+            for task in tasks.of_lab(path.parent):
+                page = "\n".join([task.lesson, task.text,
+                                  tasks.recipe(path.parent, task),
+                                  *tasks.hints(path.parent, task)])
+                for block in re.findall("(?s)```.*?```", page):
+                    too_long += [line for line
+                                 in markdown.render(block, "", 74)
+                                 if len(line) > 74]
+        self.assertEqual(too_long, [])
