@@ -5,7 +5,6 @@
  * a function that does nothing is called as often. Prints nanoseconds of each,
  * and of a whole await_yield: into the queue, to the main stack, and on.
  */
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <uv.h>

@@ -30,10 +30,7 @@ struct echoes {
 
 struct echoes *echoes_new(void)
 {
-    struct echoes *echoes = alloc_new(sizeof(*echoes));
-
-    *echoes = (struct echoes){.count = 0};
-    return echoes;
+    return alloc_new(sizeof(struct echoes));
 }
 
 void echoes_free(struct echoes *echoes)

@@ -207,8 +207,6 @@ static size_t words_of(const struct said *said, char others[2][MAX_KEY],
 
 static size_t room(const void *arg, uint64_t number)
 {
-    (void)arg;
-    (void)number;
     return MAX_COMMAND;
 }
 

@@ -121,11 +121,11 @@ bool operator_order(struct run *run, const char *line, char *error)
     } else if (strcmp(line, "backup close") == 0) {
         close_backup(run);
     } else {
-        snprintf(error, ORDER_MAX_ERROR,
-                 "invalid command '%.60s'; expected 'backup start ID', "
-                 "'backup next' or 'backup close'",
-                 line);
-        return false;
+        return order_refuse(
+            &order,
+            "invalid command '%.60s'; expected 'backup start ID', "
+            "'backup next' or 'backup close'",
+            line);
     }
     return true;
 }

@@ -65,13 +65,11 @@ void script_pause(struct script *s)
 
 void script_fault(struct script *s)
 {
-    static const char *const points[] = {"send", "write", "sync", "synced",
-                                         "apply"};
     uint32_t kind = script_between(s, 0, 9);
     uint32_t count = script_between(s, 1, 4);
 
     if (kind < 5)
-        SCRIPT_ADD(s, "crash 1 %s %u", points[kind], count);
+        SCRIPT_ADD(s, "crash 1 %s %u", world_point_names[kind], count);
     else if (kind == 5)
         SCRIPT_ADD(s, "disk 1 fail_at=%u", count);
     else

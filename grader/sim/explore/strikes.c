@@ -81,14 +81,13 @@ static void kill_all(const struct strike *s)
 /* A node falls, and once more while it comes back. */
 static void fall_twice(const struct strike *s)
 {
-    static const char *const points[] = {"write", "sync", "synced"};
     int id = strike_node(s);
-    uint32_t point = strike_draw(s, 0, 2);
+    uint32_t point = strike_draw(s, POINT_WRITE, POINT_SYNCED);
     uint32_t count = strike_draw(s, 1, 4);
 
     schedule_add(s->schedule, s->at_us, "kill %d", id);
-    schedule_add(s->schedule, s->at_us, "crash %d %s %u", id, points[point],
-                 count);
+    schedule_add(s->schedule, s->at_us, "crash %d %s %u", id,
+                 world_point_names[point], count);
     schedule_add(s->schedule, s->at_us + s->for_us / 2, "start *");
     strike_end(s, "start *");
 }

@@ -202,12 +202,11 @@ static void kill_some(const struct strike *s)
 
 static void crash_at_point(const struct strike *s)
 {
-    static const char *const points[] = {"send", "write", "sync", "synced"};
-    uint32_t point = strike_draw(s, 0, 3);
-    uint32_t count = strike_draw(s, 1, point == 0 ? 12 : 3);
+    uint32_t point = strike_draw(s, POINT_SEND, POINT_SYNCED);
+    uint32_t count = strike_draw(s, 1, point == POINT_SEND ? 12 : 3);
 
     schedule_add(s->schedule, s->at_us, "crash %s %s %u", strike_victim(s),
-                 points[point], count);
+                 world_point_names[point], count);
     strike_end(s, "start *");
 }
 
@@ -247,9 +246,7 @@ static const char *const of_network[] = {"link", "partition", "bridge", "star",
 /* Everything is well from now on. */
 void swarm_heal(struct schedule *schedule, enum trial_kind kind, int nodes)
 {
-    static const char *const points[] = {"send", "write", "sync", "synced",
-                                         "apply"};
-    size_t count = sizeof(points) / sizeof(points[0]);
+    size_t count = POINT_COUNT;
     uint64_t at_us = SWARM_TROUBLE_US;
 
     if (kind == TRIAL_ELECTION)
@@ -262,7 +259,8 @@ void swarm_heal(struct schedule *schedule, enum trial_kind kind, int nodes)
     schedule_add(schedule, at_us, "resume *");
     for (int id = 1; id <= nodes; id++)
         for (size_t i = 0; i < count; i++)
-            schedule_add(schedule, at_us, "crash %d %s 0", id, points[i]);
+            schedule_add(schedule, at_us, "crash %d %s 0", id,
+                         world_point_names[i]);
     schedule_add(schedule, at_us, "start *");
 }
 

@@ -5,7 +5,6 @@
  * it. Of each key one group answers: more would be two stores, and none a key that
  * is lost.
  */
-#include <stdio.h>
 #include <string.h>
 
 #include "trial_run.h"
@@ -54,19 +53,18 @@ static void ask_all(struct run *run, uint64_t limit_us, struct found *found)
 {
     char text[HISTORY_KEYS * HISTORY_KEY_BYTES];
     uint64_t asked[MAX_NODES];
-    const int *ids;
-    int count = world_ids(run->world, &ids);
 
     *found = (struct found){.silent = NO_NODE};
     history_ask_all(text, sizeof(text));
-    for (int i = 0; i < count; i++)
-        asked[i] = load_send(run->load, ids[i], text, strlen(text));
-    for (int i = 0; i < count && found->silent == NO_NODE; i++) {
-        if (pass_until_said(run, asked[i], limit_us))
-            note_answers(load_reply(run->load, asked[i]),
-                         trial_group(run->trial, ids[i]), found);
+    for (int id = 1; id <= run->trial->nodes; id++)
+        asked[id - 1] = load_send(run->load, id, text, strlen(text));
+    for (int id = 1; id <= run->trial->nodes && found->silent == NO_NODE;
+         id++) {
+        if (pass_until_said(run, asked[id - 1], limit_us))
+            note_answers(load_reply(run->load, asked[id - 1]),
+                         trial_group(run->trial, id), found);
         else
-            found->silent = ids[i];
+            found->silent = id;
     }
 }
 

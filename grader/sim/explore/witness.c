@@ -29,9 +29,7 @@ struct witness {
     struct command *commands;  /* by number */
     uint64_t command_count;    /* the highest number */
     size_t command_room;       /* of those */
-    uint64_t at[MAX_NODES];    /* by slot: how far a machine is */
-    int ids[MAX_NODES];        /* by slot: whose */
-    int count;                 /* of slots */
+    uint64_t at[MAX_NODES];    /* by id, minus 1: how far a machine is */
     uint64_t highest;          /* index applied */
     uint64_t highest_answered; /* index answered */
     uint64_t answers;          /* commands answered */
@@ -157,26 +155,14 @@ uint64_t witness_answers(const struct witness *witness)
 
 /* ---- What is applied --------------------------------------------------- */
 
-static uint64_t *at_of(struct witness *witness, int node)
-{
-    for (int i = 0; i < witness->count; i++)
-        if (witness->ids[i] == node)
-            return &witness->at[i];
-    witness->ids[witness->count] = node;
-    return &witness->at[witness->count++];
-}
-
 void witness_started(struct witness *witness, int node)
 {
-    *at_of(witness, node) = 0;
+    witness->at[node - 1] = 0;
 }
 
 uint64_t witness_at(const struct witness *witness, int node)
 {
-    for (int i = 0; i < witness->count; i++)
-        if (witness->ids[i] == node)
-            return witness->at[i];
-    return 0;
+    return witness->at[node - 1];
 }
 
 uint64_t witness_highest(const struct witness *witness)
@@ -225,7 +211,7 @@ static void check_applied(struct witness *witness, int node, uint64_t index,
              node, len, (unsigned long long)index);
         return;
     }
-    *at_of(witness, node) = index;
+    witness->at[node - 1] = index;
     ALLOC_GROW_ZEROED(witness->fixed, index + 1, witness->room);
     fixed = &witness->fixed[index];
     if (fixed->term == 0)
@@ -238,7 +224,7 @@ void witness_act(struct witness *witness, const struct act *act)
         check_applied(witness, act->node, act->index, act->term, act->data,
                       act->len);
     else if (act->kind == ACT_RESTORE)
-        *at_of(witness, act->node) = act->index;
+        witness->at[act->node - 1] = act->index;
 }
 
 void witness_answered(struct witness *witness, int node, uint64_t number,

@@ -41,7 +41,7 @@ struct wrong {
     const char *symptom;             /* see explore.h; usually NULL */
 };
 
-struct witness;
+struct witness; /* of nodes with the ids 1 to MAX_NODES */
 
 struct witness *witness_new(void);
 void witness_free(struct witness *witness);

@@ -27,7 +27,7 @@ bool order_id(const struct order *order, const char *word, int *id);
 bool order_chose(int chosen, int id);
 
 /* The order to disks. */
-bool order_disk(const struct order *order);
+bool order_disk(const struct order *order, int id);
 
 /* The orders to the network. */
 bool order_link(const struct order *order);

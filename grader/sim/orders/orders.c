@@ -7,7 +7,6 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define MAX_UPTIME_US 1e15 /* 31 years, which a double holds exactly */
@@ -86,23 +85,17 @@ static bool read_start(const struct order *order, struct world_start *start)
     return true;
 }
 
-static bool order_start(const struct order *order)
+static bool order_start(const struct order *order, int id)
 {
-    const int *ids;
-    int count = world_ids(order->world, &ids);
     struct world_start start;
-    int chosen;
 
-    if (!order_id(order, order->words[1], &chosen) ||
-        !read_start(order, &start))
+    if (!read_start(order, &start))
         return false;
-    for (int i = 0; i < count; i++)
-        if (order_chose(chosen, ids[i]) && !world_is_up(order->world, ids[i]))
-            world_start(order->world, ids[i], &start);
+    world_start(order->world, id, &start); /* ignores a running node */
     return true;
 }
 
-static bool obey_life(const struct order *order)
+static bool obey_life(const struct order *order, int id)
 {
     static const struct {
         const char *name;                   /* the order's */
@@ -111,24 +104,15 @@ static bool obey_life(const struct order *order)
                  {"pause", world_pause},
                  {"resume", world_resume},
                  {"terminate", world_shut_down}};
-    const int *ids;
-    int count = world_ids(order->world, &ids);
-    int chosen;
 
-    if (!order_id(order, order->words[1], &chosen))
-        return false;
     for (size_t k = 0; k < sizeof(lives) / sizeof(lives[0]); k++)
-        for (int i = 0; i < count; i++)
-            if (strcmp(lives[k].name, order->words[0]) == 0 &&
-                order_chose(chosen, ids[i]))
-                lives[k].fn(order->world, ids[i]);
+        if (strcmp(lives[k].name, order->words[0]) == 0)
+            lives[k].fn(order->world, id);
     return true;
 }
 
 static bool obey_crash(const struct order *order)
 {
-    static const char *const points[POINT_COUNT] = {"send", "write", "sync",
-                                                    "synced", "apply"};
     unsigned count;
     char rest;
     int id;
@@ -138,7 +122,7 @@ static bool obey_crash(const struct order *order)
     if (sscanf(order->words[3], "%u%c", &count, &rest) != 1)
         return order_refuse(order, "'%.40s' is not a count", order->words[3]);
     for (int point = 0; point < POINT_COUNT; point++) {
-        if (strcmp(points[point], order->words[2]) != 0)
+        if (strcmp(world_point_names[point], order->words[2]) != 0)
             continue;
         world_crash_at(order->world, id, (enum world_point)point, count);
         return true;
@@ -149,36 +133,27 @@ static bool obey_crash(const struct order *order)
                         order->words[2]);
 }
 
-static bool obey_clock(const struct order *order)
+static bool obey_clock(const struct order *order, int id)
 {
-    const int *ids;
-    int count = world_ids(order->world, &ids);
     double value;
     char rest;
-    int chosen;
 
-    if (!order_id(order, order->words[1], &chosen))
-        return false;
     if (sscanf(order->words[2], "%lf%c", &value, &rest) != 1 ||
         (order->words[0][0] == 'r' && !(value >= 0.1 && value <= 10)) ||
         (order->words[0][0] == 's' && !(value >= 0 && value <= UINT32_MAX)) ||
         (order->words[0][0] == 'u' && !(value >= 0 && value <= MAX_UPTIME_US)))
         return order_refuse(order, "'%.40s' is not a valid clock setting",
                             order->words[2]);
-    for (int i = 0; i < count; i++) {
-        if (!order_chose(chosen, ids[i]))
-            continue;
-        if (order->words[0][0] == 'r')
-            world_set_rate(order->world, ids[i], value);
-        else if (order->words[0][0] == 'w')
-            world_jump_wall(order->world, ids[i], (int64_t)(value * 1000));
-        else if (order->words[0][0] == 's')
-            world_suspend(order->world, ids[i], (uint64_t)value);
-        else if (order->words[0][0] == 'u')
-            world_set_uptime(order->world, ids[i], (uint64_t)value);
-        else
-            world_set_jitter(order->world, ids[i], (uint32_t)value);
-    }
+    if (order->words[0][0] == 'r')
+        world_set_rate(order->world, id, value);
+    else if (order->words[0][0] == 'w')
+        world_jump_wall(order->world, id, (int64_t)(value * 1000));
+    else if (order->words[0][0] == 's')
+        world_suspend(order->world, id, (uint64_t)value);
+    else if (order->words[0][0] == 'u')
+        world_set_uptime(order->world, id, (uint64_t)value);
+    else
+        world_set_jitter(order->world, id, (uint32_t)value);
     return true;
 }
 
@@ -189,27 +164,44 @@ static const struct {
     int least;                          /* words, this one included */
     int most;                           /* words */
     bool (*obey)(const struct order *); /* does it */
+    /* Or does it to each node that the second word selects. */
+    bool (*for_node)(const struct order *, int id);
 } known[] = {
-    {"link", 4, ORDER_MAX_WORDS, order_link},
-    {"partition", 2, ORDER_MAX_WORDS, order_partition},
-    {"bridge", 3, ORDER_MAX_WORDS, order_bridge},
-    {"star", 2, 2, order_bridge},
-    {"mend", 1, 1, order_heal},
-    {"heal", 1, 1, order_heal},
-    {"reset", 3, 3, order_reset},
-    {"start", 2, 5, order_start},
-    {"kill", 2, 2, obey_life},
-    {"pause", 2, 2, obey_life},
-    {"resume", 2, 2, obey_life},
-    {"terminate", 2, 2, obey_life},
-    {"crash", 4, 4, obey_crash},
-    {"rate", 3, 3, obey_clock},
-    {"wall", 3, 3, obey_clock},
-    {"jitter", 3, 3, obey_clock},
-    {"suspend", 3, 3, obey_clock},
-    {"uptime", 3, 3, obey_clock},
-    {"disk", 3, ORDER_MAX_WORDS, order_disk},
+    {"link", 4, ORDER_MAX_WORDS, .obey = order_link},
+    {"partition", 2, ORDER_MAX_WORDS, .obey = order_partition},
+    {"bridge", 3, ORDER_MAX_WORDS, .obey = order_bridge},
+    {"star", 2, 2, .obey = order_bridge},
+    {"mend", 1, 1, .obey = order_heal},
+    {"heal", 1, 1, .obey = order_heal},
+    {"reset", 3, 3, .obey = order_reset},
+    {"start", 2, 5, .for_node = order_start},
+    {"kill", 2, 2, .for_node = obey_life},
+    {"pause", 2, 2, .for_node = obey_life},
+    {"resume", 2, 2, .for_node = obey_life},
+    {"terminate", 2, 2, .for_node = obey_life},
+    {"crash", 4, 4, .obey = obey_crash},
+    {"rate", 3, 3, .for_node = obey_clock},
+    {"wall", 3, 3, .for_node = obey_clock},
+    {"jitter", 3, 3, .for_node = obey_clock},
+    {"suspend", 3, 3, .for_node = obey_clock},
+    {"uptime", 3, 3, .for_node = obey_clock},
+    {"disk", 3, ORDER_MAX_WORDS, .for_node = order_disk},
 };
+
+static bool obey_each(const struct order *order,
+                      bool (*for_node)(const struct order *, int id))
+{
+    const int *ids;
+    int count = world_ids(order->world, &ids);
+    int chosen;
+
+    if (!order_id(order, order->words[1], &chosen))
+        return false;
+    for (int i = 0; i < count; i++)
+        if (order_chose(chosen, ids[i]) && !for_node(order, ids[i]))
+            return false;
+    return true;
+}
 
 bool order_obey(struct world *world, const char *line,
                 char error[ORDER_MAX_ERROR])
@@ -231,7 +223,8 @@ bool order_obey(struct world *world, const char *line,
             return order_refuse(&order, "'%.60s' has too %s arguments", line,
                                 order.count < known[i].least ? "few" : "many");
         error[0] = '\0';
-        if (known[i].obey(&order))
+        if (known[i].obey != NULL ? known[i].obey(&order)
+                                  : obey_each(&order, known[i].for_node))
             return true;
         return error[0] == '\0' &&
                order_refuse(&order, "'%.60s' needs a node", line);

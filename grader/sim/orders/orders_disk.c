@@ -28,28 +28,21 @@ static bool flip(const struct order *order, int id, const char *where)
     return true;
 }
 
-bool order_disk(const struct order *order)
+bool order_disk(const struct order *order, int id)
 {
     static const char flips[] = "flip=";
     const size_t head = sizeof(flips) - 1;
-    const int *ids;
-    int count = world_ids(order->world, &ids);
     char error[DISK_MAX_ERROR];
-    int chosen;
 
-    if (!order_id(order, order->words[1], &chosen))
-        return false;
-    for (int i = 0; i < count; i++)
-        for (int w = 2; w < order->count && order_chose(chosen, ids[i]); w++) {
-            const char *word = order->words[w];
+    for (int w = 2; w < order->count; w++) {
+        const char *word = order->words[w];
 
-            if (strncmp(word, flips, head) == 0) {
-                if (!flip(order, ids[i], word + head))
-                    return false;
-            } else if (!disk_set(world_disk(order->world, ids[i]), word,
-                                 error)) {
-                return order_refuse(order, "%s", error);
-            }
+        if (strncmp(word, flips, head) == 0) {
+            if (!flip(order, id, word + head))
+                return false;
+        } else if (!disk_set(world_disk(order->world, id), word, error)) {
+            return order_refuse(order, "%s", error);
         }
+    }
     return true;
 }

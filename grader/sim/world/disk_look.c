@@ -4,9 +4,6 @@
  */
 #include "disk_file.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "disk_record.h"
 
 struct disk_counts disk_counts(const struct disk *disk)

@@ -6,7 +6,6 @@
  * requests under way, in one packet or in several; whoever has had two is not
  * looked at any more.
  */
-#include <stdio.h>
 #include <string.h>
 
 #include "inside.h"

@@ -6,7 +6,6 @@
 #include "raft_state.h"
 
 #include <errno.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
