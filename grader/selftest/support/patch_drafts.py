@@ -1,6 +1,6 @@
 """C files in which a maintainer resolves a patch's conflict with an edit.
 
-    build/patches/NAME/FILE.c     a draft: the solution's file with patch NAME
+    build/patches/NAME/           drafts: the solution's files with patch NAME
     build/patches/.previous/...   the edited solution as of the previous run
 
 The previous version lets a second edit be merged into the drafts, and into
