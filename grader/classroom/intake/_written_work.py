@@ -96,11 +96,14 @@ def _add_documents(work: WrittenWork, folder: pathlib.Path, wanted: Wanted,
             stage in asked and not _is_of_kit(path, wanted.kit)
         if not name and stage in ("", *asked) and \
                 _documents.may_have_answers(path, not needs_answers):
-            name = stage and folder / path not in truncated and path.name
-            fate = "was kept for the staff" if name else "was ignored"
+            copy, fate = f"{stage}/{printable(path.name)}", "was ignored"
+            if stage and folder / path not in truncated and copy not in \
+                    work.files and len(work.unasked) < _documents.MAX_COUNT:
+                work.files[copy] = (folder / path).read_bytes()
+                work.unasked.append(copy)
+                fate = "was kept for the staff"
             work.notes.append(f"{printable(path.as_posix())} {fate}; written "
                               f"answers belong in the lab's {answers.NAME}")
-            work.unasked.append(f"{stage}/{printable(path.name)}")
         if not name or folder / path in truncated:
             continue
         name = f"{stage}/{printable(name)}"

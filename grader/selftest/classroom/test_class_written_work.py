@@ -181,6 +181,22 @@ class OtherFormats(Uploads):
         self.assertIn("answers.doc was ignored", grade)
         self.assertNotIn(".pdf", grade)
 
+    def test_such_files_displace_no_document_that_the_course_asks_for(self):
+        self.write("course.ini", COURSE.replace(
+            "[lab rpc]", "[lab rpc]\ndocuments = report.md"))
+        self.code("d/ann/1-rpc/a.c", 5)
+        figures = [f"figure{number:02}.pdf" for number in range(19)]
+        for name in (*figures, "report.md", "more/figure00.pdf", "more/y.pdf",
+                     "more/z.pdf"):
+            self.put_file(f"d/ann/1-rpc/{name}", name)
+        self.do("d --lab rpc", None)
+        self.assertEqual(sorted(os.listdir("rpc-results/answers/1-rpc/ann")),
+                         [*figures, "report.md", "y.pdf"])
+        grade = text_of("students/ann/for-student/grade.txt")
+        self.assertEqual(re.findall(r"more/(\S+) was (\w+)", grade), [
+            ("figure00.pdf", "ignored"), ("y.pdf", "kept"),
+            ("z.pdf", "ignored")])
+
     def test_adding_such_a_file_makes_no_upload_late(self):
         for day, name in (1, "notes.txt"), (3, "raft.pdf"), (4, "answers.pdf"):
             start = f"d/L_ann_attempt_2026-10-0{day}-09-00-00_"
