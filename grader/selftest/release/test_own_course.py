@@ -93,6 +93,14 @@ class MitOrder(unittest.TestCase):
                       "mapreduce: 64)", output)
         self.assertRegex(output, r"/conclave-gradescope-[\d.]+\+\w{10}\.zip\n")
 
+    def test_the_points_omit_hidden_tests_that_a_platform_cannot_score(self):
+        text = self.path.read_text()
+        self.addCleanup(self.path.write_text, text)
+        self.path.write_text(text.replace(
+            "[late]", "hidden_results = after_published\n[late]"))
+        self.assertIn("Points to enter on Autolab: 50 ",
+                      self.make("autolab", "--no-check", "--labs", "16"))
+
     def test_make_course_warns_only_of_lost_text(self):
         def unmatched(lab):
             return ["hints.md:3: lost"] if lab.name == "5-kv" else []
