@@ -169,7 +169,7 @@ class _Timelines:
         return Overview(
             [chart(workers, job, journal, self._outages, 0, took_ms)],
             timeline=_timeline(workers, job, journal, self._outages, took_ms),
-            page_panels=[],
+            page_panels=[None],
         )
 
 

@@ -34,7 +34,8 @@ class _Leases:
             self._start_s = self._start_s or report.at_s
             at_s = report.at_s - self._start_s
             self._now_s = max(self._now_s, at_s)
-            self._bars.setdefault(node, [])
+            if isinstance(report.answer, list):  # A course's app may lack the query.
+                self._bars.setdefault(node, [])
             overview.tags[node] = [[]]  # The boxes keep their size.
             if report.answer:
                 held = _LEASE if report.serves else _ONLY_LEASE
@@ -47,8 +48,9 @@ class _Leases:
         from_s = max(0, to_s - _SHOWN_S)
         for node, bars in self._bars.items():
             self._bars[node] = [bar for bar in bars if bar.to_s >= from_s]
-        overview.timeline = Timeline("The leaders' leases", from_s, to_s,
-                                     self._bars)
+        if self._bars:
+            overview.timeline = Timeline("The leaders' leases", from_s, to_s,
+                                         self._bars)
         return overview
 
     def _extend(self, node: int, tag: Tag, at_s: float) -> None:

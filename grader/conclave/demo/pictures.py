@@ -135,9 +135,8 @@ class Pictures:
             for message in self._messages
             if set(message["link"]) <= set(ids)
         ]
-        panels = scene.overview.page_panels
-        if panels is None:
-            panels = scene.overview.panels
+        replaced = scene.overview.page_panels
+        panels = [*filter(None, replaced), *scene.overview.panels[len(replaced):]]
         return View(
             nodes=nodes,
             delivered=[],

@@ -17,7 +17,9 @@ from conclave.demo.client import Line
 from conclave.demo.cluster import STATE_FILE, Folder
 from conclave.demo.conditions import State
 from conclave.demo.lab import LabDemo, Step, Story, find
-from conclave.demo.overview import Bar, NodeReport, Tag, Timeline
+from conclave.demo.overview import (Bar, NodeReport, Overview, Panel, Tag,
+                                    Timeline)
+from conclave.demo.pictures import Pictures
 from conclave.demo.stage import LiveStage
 from conclave.demo.story import Player
 from conclave.demo.watch import Watch
@@ -104,6 +106,17 @@ class Labs(unittest.TestCase):
             (0, 1, "lease", "blue"), (1, 2, "lease", "amber"),
             (3, 4, "no lease", "red"), (6, 11, "lease", "blue")])
 
+    def test_an_app_without_the_query_gets_no_timeline_of_leases(self):
+        self.assertIsNone(overview_of("lease")({1: report()}).timeline)
+
+    def test_the_page_has_a_table_that_a_course_appends(self):
+        shown = overview_of("transactions")({1: report([1] * 16, [])})
+        shown.panels.append(Panel(["bids"], []))
+        view = Pictures._view(mock.MagicMock(), mock.MagicMock(overview=shown),
+                              [])
+        self.assertEqual([panel[0][0] for panel in view["panels"]],
+                         ["transaction", "bids"])
+
     def test_a_silent_node_has_no_token(self):
         overview = overview_of("kvclient")
         for at_s, tokens in enumerate(({1: 2}, {1: 2, 2: 5}, {2: 5})):
@@ -151,7 +164,7 @@ class Labs(unittest.TestCase):
                           for shard in range(size)]
             shown = overview_of("transactions")({1: report([1] * 16, parts)})
             self.assertEqual(" ".join(
-                ":".join(row[:2]) for row in shown.page_panels[0].rows),
+                ":".join(row[:2]) for row in shown.panels[-1].rows),
                 wanted)
             self.assertEqual(labels(shown.group_tags),
                              {1: [f"T{len(sizes)} locked/amber"]})
@@ -206,6 +219,26 @@ class Playing(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(type_line.mock_calls, list(map(mock.call, typed)))
             self.assertEqual(observed, "" if holds else "node 1: down")
 
+    async def test_a_storys_transactions_do_not_change_its_unique(self):
+        async def transact(line):
+            typed.append(line)
+            state.overview.least_unique += 20
+
+        typed = []
+        state = State({1: mock.Mock(has_crashed=False)},
+                      overview=Overview(least_unique=1))
+        live = LiveStage(mock.Mock(folder=mock.Mock(_unique=1)), state,
+                         *[None] * 6)
+        stage = mock.AsyncMock(
+            now_s=lambda: 0, patience_s=lambda: 1, repairs=lambda _: [],
+            _next_unique=live._next_unique)
+        stage.state.return_value, stage.stable_leader.return_value = state, 1
+        player = Player(LabDemo(), [1], 0, stage, transact, mock.Mock(),
+                        mock.Mock())
+        player._read = mock.AsyncMock()
+        await player._play(Story("", [("incr k{unique}", "")] * 2), False)
+        self.assertEqual(typed[0], typed[1])
+
     def test_unique_is_short_and_grows_with_kept_data(self):
         def next_unique(is_kept):
             folder = Folder(path)
@@ -214,7 +247,8 @@ class Playing(unittest.IsolatedAsyncioTestCase):
                 folder.empty(3, 1)
             folder.close()
             return LiveStage(SimpleNamespace(folder=folder),
-                             *[None] * 7)._next_unique()
+                             SimpleNamespace(overview=Overview()),
+                             *[None] * 6)._next_unique()
 
         with tempfile.TemporaryDirectory() as scratch:
             path = pathlib.Path(scratch) / "demo"
