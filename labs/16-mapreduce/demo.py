@@ -75,7 +75,7 @@ def _tag(run: _Run, earlier: Sequence[_Run], outages: Sequence[Outage]) -> Tag:
     for outage in outages:
         is_between = last.began_ms <= outage.began_ms <= work.began_ms
         if outage.node == last.node and is_between:
-            return Tag(label, "amber", "a silent node's task again")
+            return Tag(label, "amber", "redone for a silent node")
     return Tag(label, "gray", "copy of an ended task")
 
 

@@ -65,9 +65,8 @@ def row(tags: Sequence[Tag], center: complex, width: float) -> Iterator[str]:
 
 def lanes(timeline: Timeline, width: int) -> Iterator[Tuple[int, str]]:
     """Rows for tables.py. A bar that is too short for its label has none."""
-    yield 24, text(0, timeline.title, "left", room=width)
-    yield 22, (text(0, "node", "left dim small")
-               + text(_LANES_X + 8, f"{timeline.from_s:.1f} s", "left small")
+    yield 24, text(0, f"{timeline.title}, by node", "left", room=width)
+    yield 22, (text(_LANES_X, f"{timeline.from_s:.1f} s", "left small")
                + text(width, f"{timeline.to_s:.1f} s", "right small"))
     scale = (width - _LANES_X) / max(timeline.to_s - timeline.from_s, .001)
     for node in sorted(timeline.bars):

@@ -35,7 +35,7 @@ SHOWN = {
     "gossip 1 4": ["no left-1", "no right-1"],
     "kvclient 1 4": ["outdated token", "→ (error) FENCED"],
     "discovery 1 5": ["member seen as failed"],
-    "mapreduce 2 2": ["r: reduce", "a silent node's task again"],
+    "mapreduce 2 2": ["r: reduce", "redone for a silent node"],
 }
 TEXTS = "[...drawing.querySelectorAll('text')].map((at) => at.textContent)"
 TAGS = [Tag(color[0], color, f"what {color} means")
