@@ -7,7 +7,7 @@ route from a place, to the first step that fails or is unseen.
 
 from __future__ import annotations
 
-from typing import Collection, Dict, List, Optional, Sequence, Set
+from typing import Collection, Dict, List, Optional, Set
 
 from ..submissions import reference
 from . import route
@@ -66,12 +66,18 @@ def has_extras(progress: Progress) -> bool:
     return progress.itinerary.has_rounds and not progress.is_staged
 
 
+def _unstarted(progress: Progress) -> Set[str]:
+    """The route's labs that have neither a student's code nor a solution."""
+    return {folder for folder in progress._by_lab
+            if not progress.code(folder).is_started
+            and not reference.is_supplied(progress.root, folder)}
+
+
 def _missing_labs(progress: Progress, current: Step) -> Set[str]:
     """The directories of the labs that the student has yet to start. With the
     whole solution at hand, the current step does not wait for those."""
-    missing = {step.folder for step in progress.steps
-               if step.id not in progress.skipped
-               and not progress.code(step.folder).is_started}
+    missing = _unstarted(progress) & {step.folder for step in progress.steps
+                                      if step.id not in progress.skipped}
     if (progress.root / "solution").is_dir():
         missing.difference_update(current.stack)
     return missing
@@ -114,19 +120,21 @@ def _place(progress: Progress) -> Step:
 
 def _after_edits(progress: Progress, place: Step) -> Step:
     """In the lab that was last edited since the bookmark, the last step that
-    was opened or written, up to the first open one. An edit below `place` is
-    only a repair, unless it begins an open step."""
+    was opened or written, up to the first open one. An edit below a started
+    lab is only a repair, unless it begins an open step."""
     edited = [folder for folder, work in progress._work().items()
               if work != progress._bookmark.work.get(folder)]
     edited.sort(key=lambda folder: progress.code(folder).saved_ns)
     for folder in reversed(edited):
         steps, code = progress._by_lab[folder], progress.code(folder)
-        if folder != place.folder and not _is_in_progress(
-                progress, steps[0], list(progress._by_lab)):
+        has_work = code.has_own_design or any(map(progress.shows_work, steps))
+        if folder != place.folder and not (
+                has_work and _unstarted(progress).isdisjoint(steps[0].stack)):
             continue
         opened = progress.first_open(steps)
         if folder in place.stack[:-1] and not (opened and (
                 progress.shows_work(opened)
+                or not progress.code(place.folder).is_started
                 or progress._is_edited_since_opened(opened))):
             continue
         so_far = steps[:progress.position(opened or steps[-1])]
@@ -135,13 +143,3 @@ def _after_edits(progress: Progress, place: Step) -> Step:
                      or code.has_edited(step.new_code)
                      and not code.has_own_design), steps[0])
     return place
-
-
-def _is_in_progress(progress: Progress, of_lab: Step, on_route: Sequence[str]
-                    ) -> bool:
-    """Whether a lab shows signs of work, and has code to run on."""
-    if not all(progress.code(folder).is_started for folder in of_lab.stack
-               if folder in on_route):
-        return False
-    return progress.code(of_lab.folder).has_own_design or \
-        any(map(progress.shows_work, progress.of_lab(of_lab)))

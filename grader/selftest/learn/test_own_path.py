@@ -185,6 +185,20 @@ class Examples(Student):
                                lambda _, folder: folder == "1-rpc"):
             self.assertEqual(self.learn(), "election/2")
 
+    def test_an_edit_ends_a_look_at_a_later_lab(self):
+        self.plan = plan_of("[lab rpc]\n[lab election]\n[lab replication]\n")
+        self.learn("replication")
+        self.write("1-rpc", 2)
+        Progress(ROOT, self.labs, self.plan).note_passed(self.passing)
+        self.assertEqual(self.learn(), "rpc/0g")
+
+    def test_an_edit_ends_a_look_at_a_supplied_lab(self):
+        with mock.patch.object(notices.reference, "is_supplied",
+                               lambda _, folder: folder == "1-rpc"):
+            self.assertEqual(self.learn("rpc"), "rpc/0a")
+            self.write("2-election", 1)
+            self.assertEqual(self.learn(), "election/2")
+
     def test_a_broken_lab_does_not_hold_back_an_unrelated_one(self):
         self.write("16-mapreduce", 3)
         self.learn()
