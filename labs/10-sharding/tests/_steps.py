@@ -135,6 +135,7 @@ async def retried_writes(c: Cluster) -> None:
     await _batch(c, 2, [first], ["OLDSEQUENCE"])
     await says(c, 2, b"2", "GET", key, rule=c.spec.rule,
                hint="A request with an old sequence number must not execute.")
+    await _batch(c, 2, [second], [2])
 
 
 @_step("4", "B", "Sessions that are opened in one batch all work")

@@ -191,7 +191,8 @@ async def keeps_work(c: Cluster) -> None:
 )
 async def broken_transfer(c: Cluster) -> None:
     """Links and workers fail in the middle of large transfers, to a worker and
-    to the coordinator. Some return, and two do not."""
+    to the coordinator. Some return, and two do not. In the last job, the only
+    worker is cut off while it delivers output, and returns."""
     runner = Runner(c)
     workers = runner.workers
 
@@ -233,6 +234,17 @@ async def broken_transfer(c: Cluster) -> None:
                 await fault(chunk.frm)
         await c.heal()
         await runner.finish()
+
+    # A restart or another worker can hide what a failed transfer left behind.
+    survivor, *others = workers.healthy()
+    for node in others:
+        await workers.kill(node)
+    await runner.start(inputs.large_output(c.rng))
+    for _ in range(3):
+        if await runner.next_chunk([runner.coordinator]):
+            await cut_off_briefly(survivor)
+    await c.heal()
+    await runner.finish()
 
 
 @test(
