@@ -13,6 +13,7 @@ from authoring.c_edits import functions_in, words
 from conclave.bugs import planted
 from paths import ROOT
 
+SLOW = 7
 LAB = "2-election"
 FILE = f"solution/{LAB}/election.c"
 SOURCE = (ROOT / FILE).read_text()
@@ -115,7 +116,7 @@ class Command(unittest.TestCase):
             {one.partition(": ")[0] for one in decisions})
 
     def conflict(self):
-        """Returns an edit that conflicts with one bug, and that bug's draft."""
+        """Returns an edit that conflicts with a bug, and the bug's draft."""
         new = SOURCE.replace("term <= raft.current_term",
                              "!(raft.current_term < term)")
         draft = re.search(r"term-falls.patch: .*; edit (\S+)",
@@ -144,7 +145,8 @@ class Command(unittest.TestCase):
         resolved = new.replace("current_term < term", "current_term != term")
         draft.write_text(resolved)
         for edit in (lambda text: text + "/* The end. */\n",
-                     lambda text: text.replace("!(raft.cur", "0 == (raft.cur")):
+                     lambda text: text.replace("!(raft.cur",
+                                               "0 == (raft.cur")):
             new, resolved = edit(new), edit(resolved)
             self.refresh(new)
             bug = planted.load(self.bugs / "term-falls.patch")

@@ -1,4 +1,4 @@
-"""`make refresh` updates derived files, and names what still quotes old text."""
+"""`make refresh` updates derived files, and names stale quotations."""
 
 import os
 import pathlib
@@ -67,7 +67,8 @@ class Quotations(unittest.TestCase):
     def test_each_transcript_has_a_command(self):
         commands = {path.stem: refresh.transcript_command(path) for path
                     in ROOT.glob("grader/selftest/*/transcripts/*.txt")}
-        self.assertEqual(commands["latency"], 'make transcripts ARGS="latency"')
+        self.assertEqual(commands["latency"],
+                         'make transcripts ARGS="latency"')
         self.assertNotIn('make transcripts ARGS=""', commands.values())
 
 
@@ -79,7 +80,8 @@ class Kit(unittest.TestCase):
         cls.root = pathlib.Path(directory.name).resolve() / "kit"
         shutil.copytree(ROOT, cls.root, ignore=shutil.ignore_patterns(
             "build", ".git", "__pycache__"))
-        for command in ("init -q", "add -A", "-c user.name=x -c user.email=x@x "
+        for command in ("init -q", "add -A",
+                        "-c user.name=x -c user.email=x@x "
                         "-c gc.auto=0 commit -qm start"):
             refresh.git(cls.root, *command.split())
 
@@ -122,7 +124,8 @@ class Kit(unittest.TestCase):
         before = survivors.read(self.root, lab)
         for name in "tasks", "applier.c":
             path = self.root / "solution" / lab / name
-            path.write_text(path.read_text().replace("proposal_of", "owner_of"))
+            text = path.read_text()
+            path.write_text(text.replace("proposal_of", "owner_of"))
         run = refresh.Refresh(self.root, "HEAD")
         run.survivors()
         after = survivors.read(self.root, lab)
@@ -134,11 +137,13 @@ class Kit(unittest.TestCase):
     def test_only_a_test_whose_code_changed_is_recorded(self):
         for old, new, expected in (
                 ("The voter has an empty log and", "The voter", []),
-                ("await two.ask_vote(5), True, 5,\n               \"node 1 has",
+                ("await two.ask_vote(5), True, 5,\n"
+                 '               "node 1 has',
                  "await two.ask_vote(6), True, 6, \"node 1 has",
                  [["grants_a_vote"]])):
             run = self.edit("labs/2-election/tests/voter.py", old, new)
-            with mock.patch.object(refresh._model_failures, "update") as update:
+            with mock.patch.object(refresh._model_failures,
+                                   "update") as update:
                 run.records()
             self.assertEqual([call.args[2] for call in update.call_args_list],
                              expected)
@@ -147,16 +152,18 @@ class Kit(unittest.TestCase):
         for name in "tasks.ini", "tests/voter.py":
             self.edit(f"labs/2-election/{name}", "vote_for_node_zero",
                       "vote_for_first_id")
-        subprocess.run([sys.executable, "-c", "import refresh; refresh.Refresh("
-                        "refresh.ROOT, 'HEAD').step_defaults()"], check=True,
+        script = "from refresh import *; Refresh(ROOT, 'HEAD').step_defaults()"
+        subprocess.run([sys.executable, "-c", script], check=True,
                        cwd=self.root / "grader/selftest/support",
                        env={**os.environ, "PYTHONPATH": "../.."})
         diff = refresh.git(self.root, "diff", "-U0", "handout")
         self.assertEqual(diff.count("\n@@"), 1)
-        self.assertRegex(diff, r"\+2-election 2 grant-votes.* vote_for_first_id")
+        self.assertRegex(diff,
+                         r"\+2-election 2 grant-votes.* vote_for_first_id")
 
     def test_a_long_recording_is_left_to_its_command(self):
         run = self.edit("labs/2-election/tests/model-failures", "\n", "\n# ")
         run.records()
-        self.assertIn("grader/selftest/steps record election --only all_restart,",
-                      run.repairs[0])
+        self.assertIn(
+            "grader/selftest/steps record election --only all_restart,",
+            run.repairs[0])

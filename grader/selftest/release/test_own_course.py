@@ -18,7 +18,7 @@ from packing.archive import Entry, write_folder
 from packing.tracked import Trouble
 from paths import ROOT
 
-SLOW = 8
+SLOW = 12
 MIT = (ROOT / "docs/courses/mit-order.ini").read_text()
 
 

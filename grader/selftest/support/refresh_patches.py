@@ -160,7 +160,8 @@ class Refresh:
         try:
             result = c_merge.merge(old, new, patched)
         except c_merge.Conflict:
-            return with_markers(old, new, patched), "it conflicts with the edit"
+            return (with_markers(old, new, patched),
+                    "it conflicts with the edit")
         if result == new:
             raise patch.PatchError(f"{change.path} now has the patch's change")
         return result, ""
