@@ -34,7 +34,8 @@ class _Leases:
             self._start_s = self._start_s or report.at_s
             at_s = report.at_s - self._start_s
             self._now_s = max(self._now_s, at_s)
-            if isinstance(report.answer, list):  # A course's app may lack the query.
+            # A course's app may lack the query.
+            if isinstance(report.answer, list):
                 self._bars.setdefault(node, [])
             overview.tags[node] = [[]]  # The boxes keep their size.
             if report.answer:

@@ -136,7 +136,8 @@ class Pictures:
             if set(message["link"]) <= set(ids)
         ]
         replaced = scene.overview.page_panels
-        panels = [*filter(None, replaced), *scene.overview.panels[len(replaced):]]
+        panels = [*filter(None, replaced),
+                  *scene.overview.panels[len(replaced):]]
         return View(
             nodes=nodes,
             delivered=[],

@@ -83,8 +83,9 @@ class LiveStage:
                 if index < tail[0].index] + tail
 
     def _next_unique(self) -> int:
-        """Leaves room for the nodes' own IDs, which would raise it mid-story."""
-        self._cluster.folder._unique += 100_000 if self._watch.overview.least_unique else 1
+        """Leaves room for the nodes' IDs, which would raise it mid-story."""
+        gap = 100_000 if self._watch.overview.least_unique else 1
+        self._cluster.folder._unique += gap
         self._cluster.folder.save()
         return self._cluster.folder._unique
 

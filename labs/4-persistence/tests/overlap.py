@@ -92,7 +92,6 @@ async def overlap(lead: Leader, event: Event, after_ms: int, crashes: bool
     return bool(beside)
 
 
-# In the simulated world only: it needs a disk whose every step is slow.
 async def _deposed_while_waiting(lead: Leader) -> None:
     """A chunk waits for node 1's own snapshot, and meanwhile its term ends.
     The next leader's transfer must complete."""
@@ -112,6 +111,7 @@ async def _deposed_while_waiting(lead: Leader) -> None:
                                         lead.three))
 
 
+# In the simulated world only: it needs a disk whose every step is slow.
 @test("Replies stay correct when requests arrive during an installation",
       part="B", points=1, peers=[2, 3], config={**CALM, "apply_ms": 3},
       worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks", safety=True)
