@@ -93,6 +93,7 @@ class Command(unittest.TestCase):
         self.assertEqual(len(output), 3)
         self.assertIn("node 2: mapping\n", error)
         self.assertIn("wide seems to be UTF-16", error)
+        self.assertNotIn("exceeds RPC_MAX_BODY_BYTES", error)
 
     def report(self, name, old, new):
         self.work.solve("16-mapreduce", "12",

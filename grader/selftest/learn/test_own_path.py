@@ -223,6 +223,16 @@ class Examples(Student):
         self.clean()
         self.assertEqual(self.learn(), "rpc/5a")
 
+    def test_leaving_a_named_lab_returns_to_the_rounds(self):
+        self.plan = CourseFile()
+        (self.labs / ".rounds").touch()
+        self.learn("rpc")
+        steps = {step.id: step for step in self.session.progress.steps}
+        self.session.go_to(steps["election/1"])
+        self.session.go_to(steps["rpc/0a"])
+        self.write("1-rpc", 22)
+        self.assertEqual(self.learn(), "election/1")
+
     def test_a_list_and_a_review_choose_nothing(self):
         self.learn("election")
         for is_staff in False, True:

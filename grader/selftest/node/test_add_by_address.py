@@ -141,6 +141,8 @@ class AddByAddress(unittest.TestCase):
         self.assertEqual(self.ask("GROUP.MEMBERS"), [])
         self.assertIn("node 4 was not added: its id is vacant",
                       self.machines.output(1))
+        self.assertNotRegex(self.machines.output(1),
+                            "node 4 .*cannot be reached")
 
     def test_the_file_wins_over_an_addition_in_progress(self):
         self.machines.start(1)
