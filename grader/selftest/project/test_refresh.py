@@ -39,6 +39,11 @@ class Quotations(unittest.TestCase):
             with self.subTest(text):
                 self.assertIn(2, quoted("a.py", self.OLD, self.NEW, text))
 
+    def test_a_similar_message_does_not_hide_a_quotation(self):
+        other = '\nfail("the table has no line for the node")'
+        self.assertEqual(quoted("a.py", self.OLD + other, self.NEW + other,
+                                'check("has no line for the node 3")'), [1])
+
     def test_unchanged_and_unrelated_text_is_not(self):
         for text in 'check("the node 3; add one")', "A page has no line.":
             self.assertEqual(quoted("a.py", self.OLD, self.NEW, text), [])
