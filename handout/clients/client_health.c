@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "app.h"
-#include "conclave_config.h"
+#include "config_parser.h"
 #include "node.h"
 
 void (*client_health_source)(struct client_health *health);

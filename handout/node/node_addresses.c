@@ -1,5 +1,5 @@
 /*
- * node_addresses.c - see conclave_addresses.h.
+ * node_addresses.c - changes the addresses of peers; see config_parser.h.
  *
  * The invariant: RELOADPEERS checks the whole file before it changes any address.
  */
@@ -9,7 +9,6 @@
 
 #include "client_health.h"
 #include "client_table.h"
-#include "conclave_addresses.h"
 #include "config_parser.h"
 #include "node.h"
 

@@ -3,7 +3,6 @@
  */
 #include <string.h>
 
-#include "conclave_config.h"
 #include "config_parser.h"
 #include "config_suggest.h"
 #include "outcome.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "conclave_config.h"
+#include "config_parser.h"
 #include "outcome.h"
 #include "selftest.h"
 

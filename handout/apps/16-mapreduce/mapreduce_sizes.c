@@ -2,14 +2,17 @@
  * mapreduce_sizes.c - logs a request or a reply that is too large. Such a body
  * never reaches the network, so a report can learn of it only from the log.
  *
- * The linker redirects the calls of message_add and await_rpc_call to this file.
+ * The linker redirects the calls of message_add and await_rpc_call to this file. The
+ * wrappers are weak, so that a course keeps its own.
  */
 #include "named_message.h"
 
 uint16_t __real_message_add(const char *name, rpc_handler await_handler);
-uint16_t __wrap_message_add(const char *name, rpc_handler await_handler);
+uint16_t __wrap_message_add(const char *name, rpc_handler await_handler)
+    __attribute__((weak));
 int __real_await_rpc_call(const struct rpc_call *call, struct buf *reply);
-int __wrap_await_rpc_call(const struct rpc_call *call, struct buf *reply);
+int __wrap_await_rpc_call(const struct rpc_call *call, struct buf *reply)
+    __attribute__((weak));
 
 static struct message {
     uint16_t method;

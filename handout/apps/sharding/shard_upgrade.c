@@ -9,7 +9,7 @@
 
 #include "app.h"
 #include "co.h"
-#include "conclave_config.h"
+#include "config_parser.h"
 #include "kv_ask.h"
 #include "node.h"
 #include "raft.h"
