@@ -265,6 +265,7 @@ DEMO = LabDemo(
     writes={"COUNT": "", "LAG": "FACTOR"},
     overview_commands=[["PROGRESS"], ["WORK"]],
     overview=_Timelines(),
-    before_story=lambda nodes: [f"@{node} lag 1" for node in nodes[1:]],
+    # This ends a visitor's lag and job, and backups that outlive their job.
+    before_story=lambda nodes: ["kill all", "restart all"],
     stories=[_COUNT, _CRASH, _STRAGGLER],
 )

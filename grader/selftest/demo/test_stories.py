@@ -149,6 +149,12 @@ class Stories(unittest.TestCase):
                 demo.type(f"patience {LIMIT_S:g}", "story next")
             demo.kill()
 
+    def test_a_story_runs_its_own_job_despite_a_visitors(self):
+        demo = self.start("--lab", "mapreduce")
+        demo.type("@4 lag 200", "@1 count", "story 3")
+        self.assertIn("Node 4 computes", demo.until(r"^\[1/2\] (.*)")[1])
+        self.assertNotIn("ERR", "\n".join(demo.said))
+
     def test_a_story_that_does_not_happen_stops(self):
         """Without nodes, nobody is elected."""
         demo = self.start("--nodes", "3")
