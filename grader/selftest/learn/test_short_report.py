@@ -218,8 +218,10 @@ class Warnings(WithScreen):
 
 class OtherSteps(WithScreen):
     def test_n_opens_the_first_step_whose_check_fails(self):
-        """All steps look written, and n is pressed before they are checked."""
+        """All steps were seen and look written, and n is pressed before they
+        are checked."""
         self.write("7")
+        settle(self.start("election/7"), set(ids(ELECTION)))
         steps = [step.id for step in self.start().progress.steps
                  if step.folder == ELECTION and step.new_code]
         for failing in steps[1:4]:
