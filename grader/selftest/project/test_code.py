@@ -17,6 +17,9 @@ from paths import ROOT
 CONFIG = ROOT / "grader" / "setup.cfg"
 JAVASCRIPT = ROOT / "grader" / "selftest" / "javascript"
 TESTS = "grader/selftest/", "labs/", "solution/", "docs/examples/"
+VALUE_CODES = ("[arg-type]", "[assignment]", "[call-overload]", "[index]",
+               "[list-item]", "[operator]", "[no-untyped-def]",
+               "[var-annotated]")
 
 
 def exempt():
@@ -41,13 +44,16 @@ def scripts():
 
 
 class Code(unittest.TestCase):
-    def check(self, tool, *arguments, files):
+    def run_tool(self, tool, *arguments, files):
         if not shutil.which(tool):
             self.skipTest(f"{tool} is not installed")
         self.assertTrue(files)
-        ran = subprocess.run(
+        return subprocess.run(
             [tool, *arguments, *files], cwd=ROOT, text=True,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def check(self, tool, *arguments, files):
+        ran = self.run_tool(tool, *arguments, files=files)
         self.assertEqual(ran.returncode, 0, "\n" + ran.stdout)
 
     def test_flake8(self):
@@ -69,11 +75,13 @@ class Code(unittest.TestCase):
             modules += [package / path.name for path in tests.glob("*.py")
                         if path.relative_to(ROOT).as_posix() in checked]
         with mock.patch.dict(os.environ, MYPYPATH=str(top)):
-            self.check("mypy", f"--config-file={CONFIG}", *(
-                f"--disable-error-code={code}" for code in (
-                    "arg-type", "assignment", "call-overload", "index",
-                    "list-item", "operator", "no-untyped-def", "var-annotated")
-            ), files=modules)
+            ran = self.run_tool("mypy", f"--config-file={CONFIG}",
+                                "--show-error-codes", files=modules)
+        # Disabling these codes would invalidate the cache of the other run.
+        errors = [line for line in ran.stdout.splitlines()
+                  if ": note: " not in line and not line.endswith(VALUE_CODES)]
+        self.assertFalse(errors, "\n" + "\n".join(errors))
+        self.assertIn(ran.returncode, (0, 1), ran.stdout)
 
     def check_javascript(self, tool, *arguments, files):
         program = ROOT / "build/javascript/node_modules/.bin" / tool
