@@ -114,6 +114,15 @@ class MitOrder(unittest.TestCase):
                          ["hints.md:3: lost"])
         self.assertIn("withheld if a safety rule", output.split("\n\n")[1])
 
+    def test_a_lab_without_a_table_of_steps_has_lost_nothing(self):
+        lab = self.top / "labs/1-rpc"
+        lab.mkdir(parents=True)
+        (lab / "README.md").write_text("**Task 1: Begin.**\n")
+        with mock.patch.object(packing, "ROOT", self.top):
+            self.assertEqual(list(packing._lost_text(self.courses[:1])), [])
+            (lab / "tasks.ini").write_text("[2]\n")
+            self.assertTrue(list(packing._lost_text(self.courses[:1])))
+
 
 class Leaks(unittest.TestCase):
     def notes(self, name, text):
