@@ -197,6 +197,13 @@ def _has_worked(state: State) -> bool:
     )
 
 
+def _start_afresh(nodes: Sequence[int]) -> List[str]:
+    """Ends a visitor's lag and job, and the backups that outlive a job. Code
+    for part A may assume that the connections are up when a job begins."""
+    connected = [f"@{node} connected" for node in nodes]
+    return ["kill all", "restart all", *connected]
+
+
 _ASK = "@1 counts the worker pairs"
 _RIGHT = printed('"the: 16, worker: 8, pairs: 4"')
 
@@ -265,7 +272,6 @@ DEMO = LabDemo(
     writes={"COUNT": "", "LAG": "FACTOR"},
     overview_commands=[["PROGRESS"], ["WORK"]],
     overview=_Timelines(),
-    # This ends a visitor's lag and job, and backups that outlive their job.
-    before_story=lambda nodes: ["kill all", "restart all"],
+    before_story=_start_afresh,
     stories=[_COUNT, _CRASH, _STRAGGLER],
 )
