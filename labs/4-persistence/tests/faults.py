@@ -8,7 +8,7 @@ from typing import Any, Dict, List, Optional
 
 from conclave import RESTORE, SNAPSHOT, Cluster, Failure, Method, test
 from conclave.language._outages import BUDGET_MS, check_stalled_disk
-from conclave_lab_2_election._recovery import LEFT_BEHIND, reply_or_exit
+from conclave_lab_2_election._recovery import reply_or_exit
 
 from .install import matches
 from .seat import Seat, sit, sit_again
@@ -115,6 +115,24 @@ async def _first_vote_fails(c: Any, two: Seat) -> List[Seat]:
     return [two, three]
 
 
+async def _vote_after_failed_file(c: Cluster, two: Seat, term: int) -> None:
+    """One sync fails while entries need new files. Only a RequestVote must get
+    a reply, because lab 3 may keep retrying a store that has stopped."""
+    for sync in range(1, 7):
+        term += 2
+        c.may_give_up(1)
+        await c.disk.set(1, fail_at=sync)
+        c.note(f"node 2 sends four large entries, and requests a vote in term {term + 1}")
+        for prev in range(1, 5):
+            if c.alive(1):
+                await two.send_append(term, prev, term if prev > 1 else 1,
+                                      [(term, bytes(3000))])
+            await c.sleep(100)
+        await reply_or_exit(c, two, Method.REQUEST_VOTE, term=term + 1, candidate=2,
+                            last_log_index=5, last_log_term=term)
+        two, = await sit_after_fault(c, 2)
+
+
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A vote that could not be made durable is not granted",
       part="A", points=2,
@@ -124,7 +142,8 @@ async def vote_on_bad_disk(c):
     """A candidate requests a vote from node 1 during a fault, and then asks
     again. The fault is one of these: a write or a sync fails or finds the
     disk full, or node 1's process crashes. A node that still runs must reply.
-    If it grants the vote, it must remember that vote after a restart."""
+    If it grants the vote, it must remember that vote after a restart.
+    Finally, a request follows the failed sync of a new file."""
     two, three = await sit(c, 2, 3)
     two, three = await _first_vote_fails(c, two)
     await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
@@ -166,6 +185,8 @@ async def vote_on_bad_disk(c):
                      "A failed sync or a full disk loses the batch, and a "
                      "later successful sync does not bring it back. Write it "
                      "again, or keep returning errors.")
+    with c.aside():
+        await _vote_after_failed_file(c, two, term)
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
@@ -175,31 +196,23 @@ async def vote_on_bad_disk(c):
       about="power-cut", safety=True)
 async def file_on_bad_disk(c):
     """Between 1 and 4 commands arrive, and each command needs a new file.
-    Meanwhile, the n-th sync fails (the test tries n from 1 to 12). A node that
-    still runs must reply. Then the power fails."""
+    Meanwhile, the n-th sync fails (the test tries n from 1 to 12). Then the
+    power fails."""
     await leads(c)
     for n in range(1, 13):
         for count in range(1, 5):
-            is_stuck = False
             await c.disk.set(1, fail_at=n)
             c.may_give_up(1)
             for one in range(count):
                 made = await c.log.propose(1, b"%d %d %d" % (n, count, one)
                                            + bytes(3000), SOON_S)
                 if made.outcome == "GONE":
-                    is_stuck = not await c.ended(1, 0.1)
                     break
-            with c.aside():
-                c.check(not is_stuck, node=1, hint=LEFT_BEHIND,
-                        expected="after one failed sync, node 1 replies or exits",
-                        observed=f"a command got no reply for {SOON_S:g} s")
             await c.power_cut(1)
             await c.disk.set(1, fail_at=0)
             with c.hint("If the sync of a new file fails, its contents are "
                         "lost, so create the file again."):
                 await back(c)
-            if is_stuck:  # More waits would exceed the test's time limit.
-                return
 
 
 @test("A vote survives the removal of the file that it was written to",
