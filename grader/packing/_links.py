@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import pathlib
 import posixpath
 import re
 import urllib.parse
@@ -11,7 +13,7 @@ from .archive import Entry
 
 # Code and escaped characters come first, because they may look like a link.
 LINK = re.compile(
-    r"\\.|(?P<ticks>`+).*?(?P=ticks)|(?P<image>!?)\[(?P<text>"
+    r"\\.|(?P<ticks>`+|~{3,}).*?(?P=ticks)|(?P<image>!?)\[(?P<text>"
     r"(?:\\.|[^\[\]`\\]|`[^`]*`)*)\]\((?P<url>[^()\s]+)\)", re.DOTALL)
 _PAGE = re.compile(r"docs/[^/]+\.md|labs/[^/]+/(README|hints|unassigned)\.md")
 _ON_SOLUTION = re.compile(
@@ -28,11 +30,13 @@ def target_of(page: str, link: re.Match[str]) -> str:
     return posixpath.normpath(posixpath.join(posixpath.dirname(page), path))
 
 
-def fit(files: Dict[str, Entry], absent_labs: Collection[str]) -> None:
-    """Edits the pages. A link to a file that is not packed becomes text."""
+def fit(root: pathlib.Path, files: Dict[str, Entry],
+        absent_labs: Collection[str]) -> None:
+    """Edits the pages. A link to a file that stays in `root` becomes text."""
     def kept(link: re.Match[str]) -> str:
         target = target_of(page, link)
-        if not target.startswith(("docs/", "labs/", "solution/")):
+        if not target.startswith(("docs/", "labs/", "solution/")) or \
+                not os.path.exists(root / target):  # It may be code: f[i](x)
             return link[0]
         is_packed = target in files or any(
             name.startswith(f"{target}/") for name in files)

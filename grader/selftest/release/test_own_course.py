@@ -13,7 +13,7 @@ from unittest import mock
 from authoring import consistency
 from conclave.course import course_file, discover
 from packing import __main__ as packing
-from packing import files, site_pages
+from packing import _links, files, site_pages
 from packing.archive import Entry, write_folder
 from packing.tracked import Trouble
 from paths import ROOT
@@ -53,6 +53,14 @@ class MitOrder(unittest.TestCase):
                 self.assertTrue((page.parent / link).exists(), (page, link))
         self.assertIn("(lab 2)", self.read("docs/other-languages.md"))
         self.assertIn("](debugging.md", self.read("docs/student.md"))
+
+    def test_code_that_looks_like_a_link_is_packed_unchanged(self):
+        page = "labs/2-election/README.md"
+        for text in ("~~~c\nrun[i](tests);\n~~~", "    ops[i](arg);",
+                     "<pre>f[i](x)</pre>", "$f[x](y)$", f"f[0]({'x' * 300})"):
+            packed = {page: Entry(text.encode())}
+            _links.fit(ROOT, packed, ())
+            self.assertEqual(packed[page].content.decode(), text)
 
     def test_commands_fit_the_packages_labs(self):
         self.assertIn("`make demo LAB=mapreduce ", self.read("README.md"))
