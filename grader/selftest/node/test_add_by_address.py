@@ -95,7 +95,9 @@ class AddByAddress(unittest.TestCase):
                     "env", "-C", where, self.machines.program,
                     *line.split()[1:]))
             wait_until(lambda: run(add) == ["OK"], "node 4 is added")
-            self.assertEqual(run(call), ["YES", "1", "4", "OK", "hi"])
+            # The call has a timeout, which a busy machine can exceed.
+            wait_until(lambda: run(call) == ["YES", "1", "4", "OK", "hi"],
+                       "node 4 answers")
 
     def test_a_member_joins_and_moves(self):
         self.machines.start(1)
