@@ -43,6 +43,10 @@ class Quotations(unittest.TestCase):
         other = '\nfail("the table has no line for the node")'
         self.assertEqual(quoted("a.py", self.OLD + other, self.NEW + other,
                                 'check("has no line for the node 3")'), [1])
+        self.assertEqual(quoted("a.py", '"Your turn: edit", "Your turn: read"',
+                                '"Now edit", "Your turn: read"',
+                                'see("Your turn")\nsee("Done|Your turn")'),
+                         [1, 2])
 
     def test_unchanged_and_unrelated_text_is_not(self):
         for text in 'check("the node 3; add one")', "A page has no line.":
@@ -123,6 +127,20 @@ class Kit(unittest.TestCase):
         self.assertIn(f"{bug}:6: still says", "\n".join(run.reviews))
         self.assertEqual(
             demands._file_of(self.root, f"drain-without-end: {old}"), bug)
+
+    def test_a_story_that_waits_for_a_reworded_message_is_named(self):
+        run = self.edit("grader/conclave/demo/convergence.py",
+                        "none was lost", "all are stored")
+        run.quotations()
+        self.assertIn("labs/5-kv/demo.py:", "\n".join(run.reviews))
+
+    def test_a_page_that_cannot_be_packed_is_listed_for_repair(self):
+        run = self.edit("labs/2-election/README.md", "## Questions",
+                        "<!-- unclosed\n## Questions")
+        with mock.patch.multiple(run, _command=mock.DEFAULT,
+                                 patches=mock.DEFAULT, records=mock.DEFAULT):
+            run.run()
+        self.assertIn("labs/2-election/README.md", "\n".join(run.repairs))
 
     def test_an_explanation_follows_its_mutant_into_another_function(self):
         lab = "3-replication"
