@@ -92,12 +92,22 @@ async def _win_after_failures(c: Cluster) -> None:
         await c.sleep(3 * c.config["election_max_ms"])
         await c.disk.set(1, fail=0)
         await c.sleep(c.config["heartbeat_ms"])
-        if c.alive(1):
-            since = len(c.frames)
-            await c.until(lambda: campaigns(c, 1, since), limit_s=SOON_S,
-                          what="node 1 requests votes, because its disk works again")
-            c.note("nodes 2 and 3 grant every vote")
-            await asyncio.gather(*(voter.elect() for voter in voters))
+        await _win_or_exit(c, voters)
+
+
+async def _win_or_exit(c: Cluster, voters: Sequence[Seat]) -> None:
+    """A node whose sync has failed may exit at any time."""
+    since = len(c.frames)
+    await c.until(lambda: campaigns(c, 1, since) or not c.alive(1), limit_s=SOON_S,
+                  what="node 1 exits, or requests votes because its disk works again")
+    if not c.alive(1):
+        return
+    c.note("nodes 2 and 3 grant every vote")
+    try:
+        await asyncio.gather(*(voter.elect() for voter in voters))
+    except Failure:
+        if not await c.ended(1, 0.1):
+            raise
 
 
 @test("Half of the votes are not a majority", part="B", points=1,

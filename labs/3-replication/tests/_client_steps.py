@@ -13,7 +13,8 @@ from conclave import Cluster, Follower, follow, leads, test
 from conclave.language._durations import check_prompt
 
 from .commit import disk_has
-from .machine import _overtake_proposals, ask, check_answer
+from .machine import (_overtake_proposals, _until_proposals_return, ask,
+                      check_answer)
 from .traffic import BUDGET, propose_all
 from .words import (DURABLE, KEEN, LEADERS, PROPOSE, SLOW, check_applied_are,
                     entries, next_appends, stored, take_over, until_applied,
@@ -283,7 +284,5 @@ async def proposer_leaves_early(c: Cluster) -> None:
         config=dict(SLOW, apply_ms=400))
 async def snapshot_ends_proposals(c: Cluster) -> None:
     """A new leader's snapshot covers waiting proposals. No entry follows."""
-    _, proposals = await _overtake_proposals(c)
-    await c.until(lambda: all(one.done() for one in proposals), limit_s=1,
-                  what="every proposal returns",
-                  hint="End them with PROPOSED_LOST in replication_restored.")
+    leader, proposals = await _overtake_proposals(c)
+    await _until_proposals_return(c, leader, proposals)
