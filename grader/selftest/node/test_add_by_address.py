@@ -95,9 +95,7 @@ class AddByAddress(unittest.TestCase):
                     "env", "-C", where, self.machines.program,
                     *line.split()[1:]))
             wait_until(lambda: run(add) == ["OK"], "node 4 is added")
-            # The call has a timeout, which a busy machine can exceed.
-            wait_until(lambda: run(call) == ["YES", "1", "4", "OK", "hi"],
-                       "node 4 answers")
+            self.assertEqual(run(call), ["YES", "1", "4", "OK", "hi"])
 
     def test_a_member_joins_and_moves(self):
         self.machines.start(1)

@@ -18,13 +18,12 @@ from unittest import mock
 from classroom.marks import lab_doubts
 from conclave.course import course_file, discover
 from packing import course, files
-from full_run import IS_FULL
 from kit_labs import names_in
 from paths import ROOT
 from previous_kit import WITH_COURSE_FILES, released_tree
 
 SLOW = 96
-COUNT = int(os.environ.get("COURSES", 4 if IS_FULL else 1))
+COUNT = int(os.environ.get("COURSES", 2))
 
 
 def section(rng, lab, tests):
