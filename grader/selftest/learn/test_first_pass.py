@@ -19,9 +19,7 @@ class FirstPass(unittest.TestCase):
         screen = work.run("make", "learn")
         self.assertFalse(built.exists(), "the first task waits for a build")
         self.assertIn("Lab 1: RPC", work.run("make", "test", "ARGS=1 --list"))
-        # The README shows a copy of the screen, which counts only once.
-        readme = re.sub(r"(?s)<!-- generated: learn -->.*?<!-- end -->", "",
-                        (ROOT / "README.md").read_text())
+        readme = (ROOT / "README.md").read_text()
         read = [readme.partition("\n![")[0],
                 work.greeting, screen,
                 (work.home / "README.md").read_text().partition("\n## ")[0]]
