@@ -41,8 +41,10 @@ static struct list stalled;  /* held up by the node's limit */
 static struct cond ended;    /* a command has ended */
 static int running;          /* requests under way */
 static size_t running_bytes; /* that they came as */
-static bool is_paused;       /* nothing new is begun for now */
-static bool is_draining;     /* nothing new is begun ever */
+static int asleep; /* of those requests, in await_conclave_client_sleep */
+static size_t asleep_bytes; /* that these came as */
+static bool is_paused;      /* nothing new is begun for now */
+static bool is_draining;    /* nothing new is begun ever */
 
 void (*await_client_handover)(void);
 
@@ -69,9 +71,9 @@ static void add_running(const struct client_run *run)
 /* Whether the node's limit forbids to take what waits as so many bytes. */
 static bool is_full(size_t bytes)
 {
-    return is_paused || running >= MAX_CLIENT_RUNNING ||
+    return is_paused || running - asleep >= MAX_CLIENT_RUNNING ||
            (bytes > SMALL_CLIENT_BYTES &&
-            running_bytes >= MAX_CLIENT_RUNNING_BYTES);
+            running_bytes - asleep_bytes >= MAX_CLIENT_RUNNING_BYTES);
 }
 
 /* The first run that is not yet begun; they are the last ones. The list's head
@@ -119,6 +121,7 @@ static void begin(struct client_batch *batch)
 {
     struct client *client = batch->client;
 
+    client->arrived_us = client->unparsed_us;
     client->input_bytes += batch->input_bytes;
     client->is_ending = client->is_ending || batch->is_last;
     for (int i = 0; i < batch->run_count; i++) {
@@ -139,7 +142,7 @@ static void begin(struct client_batch *batch)
 static struct client_room room_of(const struct client *client)
 {
     int of_client = MAX_CLIENT_PIPELINE - client->request_count;
-    int of_node = MAX_CLIENT_RUNNING - running;
+    int of_node = MAX_CLIENT_RUNNING - (running - asleep);
 
     if (client->input_bytes >= MAX_CLIENT_INPUT_BYTES)
         return (struct client_room){0, 0};
@@ -292,6 +295,29 @@ static void go_on_with_stalled(void)
     }
 }
 
+bool await_conclave_client_sleep(struct client *client, uint64_t delay_us)
+{
+    int requests = 0;
+    size_t bytes = 0;
+
+    /* The current run, and those that cannot begin before it ends. */
+    list_each(at, &client->runs) {
+        const struct client_run *run = list_entry(at, struct client_run, link);
+        if (run == client->batch || (!run->is_begun && !run->is_done)) {
+            requests += run->count - run->answered;
+            bytes += run->input_bytes;
+        }
+    }
+    asleep += requests;
+    asleep_bytes += bytes;
+    go_on_with_stalled();
+    cond_broadcast(&ended);
+    int outcome = await_sleep_us(delay_us);
+    asleep -= requests;
+    asleep_bytes -= bytes;
+    return outcome == OK && !is_paused;
+}
+
 static void await_abandonable_run(struct client_run *run)
 {
     struct cancel scope;
@@ -338,6 +364,8 @@ void client_on_bytes(uint64_t id, enum client_port port, const void *data,
     if (!client)
         client = client_open(id, port);
     client->profile.heard_us = node_upcall_us();
+    if (!client->is_stalled)
+        client->unparsed_us = client->profile.heard_us;
     if (client->is_ending)
         return; /* what follows a QUIT, or an error, is of no account */
 
@@ -417,7 +445,7 @@ void client_start(void)
 void await_client_pause(void)
 {
     is_paused = true;
-    while (running > 0 && await_cond(&ended) == OK)
+    while (running > asleep && await_cond(&ended) == OK)
         continue;
 }
 

@@ -36,9 +36,16 @@ struct client {
     int moved_count;    /* how often it was told of the leader in a row, */
     uint64_t first_moved_us; /* since when, */
     uint64_t last_moved_us;  /* and when last */
+    uint64_t unparsed_us;    /* when the first whole request in unparsed came */
+    uint64_t arrived_us;     /* the same for the latest batch */
 };
 
 void client_open_start(void);
+
+/* Delays a client's command. Meanwhile, its requests do not count toward the node's
+ * limits, and do not delay a handover, so other clients do not wait for them. Returns
+ * false if the command must not continue: it was cancelled, or a handover has begun. */
+bool await_conclave_client_sleep(struct client *client, uint64_t delay_us);
 
 /* The connection of that id, which the host chose, NULL if there is none; and a
  * new one. */

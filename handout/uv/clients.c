@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "address.h"
+#include "conclave_bound.h"
 #include "outcome.h"
 #include "trace.h"
 #include "uv_host.h"
@@ -148,7 +149,8 @@ static const struct conn_events text_events = {.bytes = on_text,
 static long free_files(const struct host *host)
 {
     return host->file_limit - OWN_FILES - (long)host->conns.count -
-           (long)host->disk.file_count - host->peers.lookup_file_count;
+           (long)host->disk.file_count - host->peers.lookup_file_count -
+           host->clients.twin_count;
 }
 
 /* Says so, as Redis does, and frees the descriptor at once. */
@@ -190,7 +192,8 @@ static void on_connection(uv_stream_t *listener, int error)
     struct host *host = listener->data;
     if (error)
         return;
-    bool is_text = listener == (uv_stream_t *)&host->clients.text_listener;
+    bool is_text = listener == (uv_stream_t *)&host->clients.text_listener ||
+                   listener == (uv_stream_t *)&host->clients.twins[PORT_TEXT];
     const struct conn_events *events = is_text ? &text_events : &client_events;
     for (int i = 0; i < CONN_BACKLOG; i++) {
         struct conn *conn = (i == 0 ? conn_accept : conn_accept_next)(
@@ -251,18 +254,58 @@ int clients_resolve(struct host *host, char *error, size_t error_bytes)
     return explain(host, code, self->text, error, error_bytes);
 }
 
+/* A client may take "localhost" for either IP version. A machine that lacks one of them
+ * still starts. */
+static void listen_at_twin(struct host *host, enum client_port port,
+                           const char *name,
+                           const struct sockaddr_storage *first)
+{
+    struct sockaddr_storage other = conclave_other_loopback(first);
+    const char *key = port == PORT_TEXT ? "text" : "client";
+    char numeric[MAX_HOST_BYTES];
+    int code = conn_listen_at(host, &host->clients.twins[port], &other,
+                              on_connection);
+
+    if (code == 0) {
+        host->clients.twin_count++;
+        conclave_log_bound(key, name, &other);
+        return;
+    }
+    uv_close((uv_handle_t *)&host->clients.twins[port], NULL);
+    trace_say("host", "%s=%s is not bound to %s: %s", key, name,
+              conclave_address_host(&other, numeric), uv_strerror(code));
+}
+
+/* Returns 0 or a negative error of libuv. */
+static int listen_for(struct host *host, enum client_port port)
+{
+    struct clients *clients = &host->clients;
+    bool is_text = port == PORT_TEXT;
+    const char *name = is_text ? host->self->text : host->self->client;
+    const struct sockaddr_storage *address = is_text ? &clients->text_address
+                                                     : &clients->address;
+    int code = conn_listen_at(
+        host, is_text ? &clients->text_listener : &clients->listener, address,
+        on_connection);
+
+    if (code)
+        return code;
+    conclave_log_bound(is_text ? "text" : "client", name, address);
+    if (conclave_address_is_localhost(name))
+        listen_at_twin(host, port, name, address);
+    return 0;
+}
+
 int clients_start(struct host *host, char *error, size_t error_bytes)
 {
     struct clients *clients = &host->clients;
     start_turns(host);
     clients->ids = (struct ids){.slots = clients->slots,
                                 .slot_count = MAX_CLIENTS};
-    int code = conn_listen_at(host, &clients->listener, &clients->address,
-                              on_connection);
+    int code = listen_for(host, PORT_RESP);
     if (code || !clients->has_text)
         return explain(host, code, host->self->client, error, error_bytes);
-    code = conn_listen_at(host, &clients->text_listener, &clients->text_address,
-                          on_connection);
+    code = listen_for(host, PORT_TEXT);
     return explain(host, code, host->self->text, error, error_bytes);
 }
 
@@ -273,4 +316,10 @@ void clients_stop(struct host *host)
     uv_close((uv_handle_t *)&host->clients.listener, NULL);
     if (host->clients.has_text)
         uv_close((uv_handle_t *)&host->clients.text_listener, NULL);
+    for (int port = PORT_RESP; port <= PORT_TEXT; port++) {
+        uv_handle_t *twin = (uv_handle_t *)&host->clients.twins[port];
+
+        if (twin->loop && !uv_is_closing(twin))
+            uv_close(twin, NULL);
+    }
 }

@@ -50,6 +50,9 @@ struct clients {
     uint64_t tell_at_ms;               /* when to tell of one turned away */
     struct sockaddr_storage address;   /* of listener */
     struct sockaddr_storage text_address; /* of text_listener */
+    uv_tcp_t
+        twins[2];   /* for localhost in the other IP version, by client_port */
+    int twin_count; /* how many of them listen */
 };
 
 /* Finds the addresses to listen at. It may block, so call it before the loop

@@ -29,6 +29,11 @@ static const char *verdict(const char *text)
 
 static void a_whole_file(void)
 {
+    CHECK_TEXT(verdict("node 1 listen=0.0.0.0:1 dial=a:1 client=[::]:2 "
+                       "text=:::3\n"
+                       "node 2 listen=0.0.0.0:1 dial=b:1 client=[::]:2 "
+                       "text=:::3\n"),
+               "");
     CHECK_TEXT(verdict("# a cluster of two\r\n"
                        "cluster 7\r\n"
                        "\n"
@@ -236,6 +241,11 @@ static const struct {
      "configuration: listen= of node 1 and dial= of node 2 are both h:1;"},
     {NODE1 "node 2 listen=h:3 client=h:4 text=h:2\n",
      "configuration: client= of node 1 and text= of node 2 are both h:2;"},
+    {"node 1 listen=0.0.0.0:1 client=0.0.0.0:1\n",
+     "configuration: listen= of node 1 and client= of node 1 are both"},
+    {"node 1 listen=[::]:1 client=h:2\nnode 2 listen=[::]:1 client=h:3\n",
+     "configuration: peers would dial both node 1 and node 2 at [::]:1; add "
+     "dial="},
     {"node 1 listen=h:1 client=h:2 text=h\n",
      "configuration, line 1: text=h is not an address;"},
     {"node 1 listen=h:1 client=h:1\n",

@@ -97,6 +97,24 @@ async def successor_lags(c):
             observed=repr(said))
 
 
+@test("Freeing a shared disk deposes no leader", points=1, nodes=3,
+      config=ROOMY)
+async def freed_together(c):
+    """All disks get space at once, at several phases of the leader's checks."""
+    await c.wait_for_leader()
+    for pause_ms in 2_200, 2_500, 2_800:
+        for node in c.ids:
+            await c.disk.set(node, room=LOW)
+        await c.sleep(pause_ms)
+        leader, term = await c.wait_for_leader()
+        for node in c.ids:
+            await c.disk.set(node, full=ENOUGH)
+        await c.sleep(2_000)
+        later = (await c.status(leader))["term"]
+        c.check(later == term, expected=f"term {term}",
+                observed=f"term {later}")
+
+
 @test("A follower waits for free disk space", points=1, nodes=3, config=ROOMY)
 async def is_waited_for(c):
     """A follower's disk is full while the other nodes commit writes. The
@@ -164,5 +182,6 @@ async def is_stalled(c):
 class DiskRoom(unittest.TestCase):
     def test_holds_in_the_simulated_world(self):
         for function in (fills_up, elected_full, successor_lags,
+                         freed_together,
                          is_waited_for, are_full, is_stalled):
             holds(self, "kv", function, range(1, 6))

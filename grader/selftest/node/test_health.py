@@ -25,10 +25,9 @@ class Health(RealCluster):
         """The ports that each command reports as down; None without a
         leader."""
         with Store(self.cluster.clients[node]) as store:
-            nodes, shards, slots, replicas, sentinels = store.pipeline(
+            nodes, shards, slots, sentinels = store.pipeline(
                 ("CLUSTER", "NODES"), ("CLUSTER", "SHARDS"),
-                ("CLUSTER", "SLOTS"), ("SENTINEL", "REPLICAS", "mymaster"),
-                ("SENTINEL", "SENTINELS", "mymaster"))
+                ("CLUSTER", "SLOTS"), ("SENTINEL", "SENTINELS", "mymaster"))
         if any(isinstance(one, str) for one in (shards, slots)) or \
                 nodes.startswith("-"):
             return None
@@ -40,9 +39,8 @@ class Health(RealCluster):
              if pairs(one)["health"] == "failed"},
             set(self.cluster.clients.values())
             - {one[1] for one in slots[0][2:]},
-            *({int(pairs(one)["port"]) for one in listed
-               if "s_down" in pairs(one)["flags"]}
-              for listed in (replicas, sentinels))]
+            {int(pairs(one)["port"]) for one in sentinels
+             if "s_down" in pairs(one)["flags"]}]
 
     def has_replicas(self, nodes):
         """Whether the leader lists exactly these, all of them caught up."""
@@ -69,12 +67,20 @@ class Health(RealCluster):
             cluster.clients = dict(sorted({**cluster.clients,
                                            silent: port}.items()))
             for node in others:
-                wait_until(lambda: self.reported_down(node) == [{port}] * 5,
+                wait_until(lambda: self.reported_down(node) == [{port}] * 4,
                            f"node {node} reports node {silent} as down")
             cluster.processes[silent].send_signal(signal.SIGCONT)
             for node in cluster.clients:
-                wait_until(lambda: self.reported_down(node) == [set()] * 5,
+                wait_until(lambda: self.reported_down(node) == [set()] * 4,
                            f"node {node} reports all nodes as up")
+
+    def test_sentinel_offers_no_node_that_refuses_reads(self):
+        with self.cluster as cluster:
+            for node in cluster.clients:
+                for word in "REPLICAS", "SLAVES":
+                    self.assertEqual(self.ask(node, "SENTINEL", word, "m"), [])
+            master = self.ask(cluster.leader(), "SENTINEL", "MASTER", "m")
+            self.assertEqual(pairs(master)["num-slaves"], "0")
 
     def assert_no_leader(self, node):
         wait_until(lambda: pairs(self.ask(node, "STATUS"))["leader"] == -1,
@@ -122,7 +128,7 @@ class WithoutPreVote(Health):
         with self.cluster as cluster:
             dead = cluster.leader() % 3 + 1
             cluster.stop(dead)
-            down = [{cluster.clients[dead]}] * 5
+            down = [{cluster.clients[dead]}] * 4
             wait_until(lambda: self.reported_down(cluster.leader()) == down,
                        "the leader reports the follower as down")
             last = cluster.leader()

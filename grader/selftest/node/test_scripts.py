@@ -18,6 +18,13 @@ RELEASE = """
         return 0
     end"""
 EXTEND = RELEASE.replace("'del', KEYS[1]", "'pexpire', KEYS[1], ARGV[2]")
+# django-redis's incr(), without and with its check of the key
+ADD = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
+ADD_IF_EXISTS = f"""
+    local exists = redis.call('EXISTS', KEYS[1])
+    if (exists == 1) then
+        {ADD}
+    else return false end"""
 
 
 class Scripts(RealCluster):
@@ -65,6 +72,31 @@ class Scripts(RealCluster):
         for user in users:
             user.join(LIMIT_S)
         self.assertEqual(sorted(answers), [0] * 15 + [1])
+
+    def test_counters(self):
+        store = self.store
+        self.assertEqual(store.pipeline(
+            ("EVAL", ADD_IF_EXISTS, 1, "n", 1), ("EXISTS", "n"),
+            ("EVAL", ADD, 1, "n", 5), ("EXPIRE", "n", 9000),
+            ("EVAL", ADD_IF_EXISTS, 1, "n", -2), ("PERSIST", "n")),
+            [None, 0, 5, 1, 3, 1])
+        store("SET", "text", "x")
+        for script in ADD, ADD_IF_EXISTS:
+            for words in ((1, "text", 1), (1, "n", "x"), (1, "n", 2**63 - 1),
+                          (1, "n"), (0, 1), (1, "k" * 1025, 1)):
+                self.assertRegex(store("EVAL", script, *words), "^-ERR ")
+        self.assertEqual(store("GET", "n"), "3")
+
+    def test_concurrent_counters_lose_nothing(self):
+        self.store("SET", "n", 0)
+        sums, adds = [], [("EVAL", ADD_IF_EXISTS, 1, "n", 1)] * 9
+        users = [threading.Thread(target=lambda: sums.extend(
+            Store(self.port).pipeline(*adds))) for _ in range(4)]
+        for user in users:
+            user.start()
+        for user in users:
+            user.join(LIMIT_S)
+        self.assertEqual(sorted(sums), list(range(1, 37)))
 
     def test_sentinels_questions(self):
         here = [ports.HOST, str(self.port)]

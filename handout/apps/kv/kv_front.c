@@ -19,6 +19,7 @@
 #include "app.h"
 #include "client_table.h"
 #include "co.h"
+#include "conclave_write_rate.h"
 #include "kv_ask.h"
 #include "kv_script.h"
 #include "node.h"
@@ -58,12 +59,15 @@ static void await_transaction(struct kv_ask *ask)
     struct kv_ask read = *ask;
     struct kv_list list = {0};
     struct buf answers = {0};
-    bool is_refused;
+    bool is_refused = false;
 
     read.word->read(&read, &list);
     read.count = list.count;
-    enum proposed proposed = kv_below.await_together(list.all, list.count,
-                                                     &answers, &is_refused);
+    enum proposed proposed = await_conclave_rate_transaction(
+        ask->request->client, &list);
+    if (proposed == PROPOSED_OK)
+        proposed = kv_below.await_together(list.all, list.count, &answers,
+                                           &is_refused);
     struct wire_in in = wire_in(buf_span(&answers));
     if (proposed == PROPOSED_OK && is_refused) {
         struct kv_answer refusal = get_kv_answer(&in); /* for all of them */
@@ -294,6 +298,9 @@ static int run(struct client_request *requests[], int count)
     if (asks[0].await_alone) {
         asks[0].await_alone(&asks[0]);
         answered = 1;
+    } else if (await_conclave_rate_batch(asks, &taken, &list) != PROPOSED_OK) {
+        refuse(asks, taken, CONCLAVE_PROPOSED_THROTTLED, out);
+        answered = taken;
     }
     struct kv_retry retry = kv_retry_start(list.client);
     while (answered == 0) {
@@ -332,6 +339,7 @@ void kv_front_start(void)
 
     kv_store_start();
     kv_script_start();
+    conclave_rate_start();
     for (const struct kv_word *word = kv_words; word->name; word++) {
         struct client_command command = {
             .name = word->name,

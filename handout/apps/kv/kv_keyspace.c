@@ -19,6 +19,7 @@
 #include "client_commands.h"
 #include "client_table.h"
 #include "co.h"
+#include "conclave_write_rate.h"
 #include "event.h"
 #include "kv_ask.h"
 #include "kv_clock.h"
@@ -336,7 +337,6 @@ static enum proposed await_flush(struct victims *victims, uint64_t *place)
 static void flush(struct client_request *request)
 {
     struct kv_ask ask = {.request = request, .argc = 1, .argv = request->argv};
-    enum proposed proposed = PROPOSED_OK;
     uint64_t place = 0;
 
     if (request->argc > 2 ||
@@ -347,6 +347,11 @@ static void flush(struct client_request *request)
     }
     if (!await_current(request))
         return;
+    enum proposed proposed = await_conclave_rate(request->client, 1);
+    if (proposed != PROPOSED_OK) {
+        kv_reply_refusal(&ask, proposed, request->reply);
+        return;
+    }
     struct victims *victims = calloc(1, sizeof *victims);
     if (!victims)
         node_fatal("out of memory for %d keys", KV_MAX_KEYS);

@@ -8,6 +8,7 @@
 #include "app.h"
 #include "boot.h"
 #include "client_cluster.h"
+#include "conclave_write_rate.h"
 #include "disk_room.h"
 #include "kv_ask.h"
 #include "kv_clock.h"
@@ -81,6 +82,11 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
                    "BUSY other clients kept the keys busy for %d seconds; "
                    "nothing was done",
                    CLIENT_DEADLINE_MS / 1000);
+    } else if (proposed == CONCLAVE_PROPOSED_THROTTLED) {
+        resp_error(out,
+                   "BUSY write_rate allows %u writes per second, and this one "
+                   "would wait for over a second; nothing was done, try again",
+                   node_config()->write_rate);
     } else if (proposed == PROPOSED_NEEDS_UPGRADE) {
         put_shard_error(out, "CROSSSLOT the keys are in different shards");
     } else if (proposed == PROPOSED_GROUP_DOWN) {

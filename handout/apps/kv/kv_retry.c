@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "co.h"
+#include "conclave_write_rate.h"
 #include "node.h"
 
 enum progress { CONTINUES, IS_STALE, HAS_REPLIED };
@@ -122,6 +123,7 @@ void await_kv_update(struct kv_ask *ask, const struct bytes keys[], int count,
     struct kv_seen *seen = calloc((size_t)count, sizeof *seen);
     struct kv_list list = {0};
     struct kv_update update = {ask, seen, &list, .arg = arg};
+    bool has_tokens = false;
     enum progress progress;
 
     if (!seen)
@@ -137,8 +139,18 @@ void await_kv_update(struct kv_ask *ask, const struct bytes keys[], int count,
         buf_clear(&update.value);
         buf_clear(&update.reply);
         decide(&update);
-        if (list.count > (uint32_t)count)
-            progress = await_writes(ask, &list, count);
+        if (list.count == (uint32_t)count)
+            continue;
+        /* A retry does not wait again, or the keys could keep changing meanwhile. */
+        if (!has_tokens && await_conclave_rate_entry(ask->request->client,
+                                                     &list) != PROPOSED_OK) {
+            kv_reply_refusal(ask, CONCLAVE_PROPOSED_THROTTLED,
+                             ask->request->reply);
+            progress = HAS_REPLIED;
+            continue;
+        }
+        has_tokens = true;
+        progress = await_writes(ask, &list, count);
     } while (progress == IS_STALE && kv_may_retry(&retry));
 
     if (progress == CONTINUES)

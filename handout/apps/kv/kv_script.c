@@ -1,6 +1,6 @@
 /*
  * kv_script.c - EVAL, EVALSHA, SCRIPT: the few scripts by which well-known libraries
- * take, extend and release locks.
+ * take, extend and release locks, and by which django-redis counts.
  *
  * There is no engine for scripts. A script is known by the digest of its words:
  * blanks and comments do not count, nor which quotes it has. What it does is done
@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "client_table.h"
+#include "conclave_write_rate.h"
 #include "kv_expiry.h"
 #include "kv_retry.h"
 #include "kv_script.h"
@@ -35,6 +36,8 @@ enum deed {
     EXPIRE,  /* if it has the token, it lives so long: 1 */
     EXTEND,  /* so much longer; or so long, if a third word is not "0" */
     LEFT,    /* how long one that has the token still lives */
+    ADD,     /* adds a number to the key: the sum */
+    ADD_IF_EXISTS, /* the same, or nil if there is no such key */
 };
 
 /* By the digest of their words without blanks and comments, with double quotes. */
@@ -58,6 +61,10 @@ static const struct {
     {"69c83c2c72f194f785721733b61d8e231462a0f3",
      EXPIRE},                                           /* pottery: extend() */
     {"bf6c29cacd8b27573650b4b272ac5ea94e0a73fd", LEFT}, /* pottery: locked() */
+    {"182511ebe3f3ba1693484ff8fa50f90f0388a1a6",
+     ADD_IF_EXISTS}, /* django-redis: incr(), decr() */
+    {"c1278cb02d2a088b4bcbdc62715cb0bb9cda9247",
+     ADD}, /* the same with ignore_key_check */
 };
 
 /* Scripts that clients have sent here, by the digest of the whole text. */
@@ -226,6 +233,61 @@ static void await_deed(struct call *call, struct client_request *request)
         call->ask.await_alone(&call->ask);
 }
 
+/* ---- Counters ------------------------------------------------------------------ */
+
+static const char *read_add(struct kv_ask *ask, struct kv_list *list)
+{
+    const struct call *call = (struct call *)ask;
+    int64_t amount;
+
+    if (call->key_count == 0 || call->arg_count == 0)
+        return "ERR this script takes a key and a number";
+    if (word_to_int(call->args[0], &amount) != OK)
+        return "ERR value is not an integer or out of range";
+    if (call->deed == ADD_IF_EXISTS) {
+        struct kv_command *check = kv_add(ask, list, KV_CHECK, call->keys, 1);
+
+        check->version = KV_ANY_VERSION;
+        check->amount = 1;
+    }
+    kv_add(ask, list, KV_INCRBY, call->keys, 1)->amount = amount;
+    return NULL;
+}
+
+static void reply_add(const struct kv_ask *ask, struct wire_in *answers,
+                      struct buf *out)
+{
+    if (ask->count > 1 && get_kv_answer(answers).kind != KV_DONE)
+        kv_put_null(ask, out);
+    else
+        kv_reply_number(ask, answers, out);
+}
+
+/* The state machine can decide this alone, so concurrent calls need no retry. */
+static void await_add(struct call *call, struct client_request *request)
+{
+    static const struct kv_word word = {.name = "eval",
+                                        .keys = {3, 3, 1},
+                                        .read = read_add,
+                                        .reply = reply_add};
+    struct kv_list list = {0};
+    struct buf answers = {0};
+
+    kv_ask_read_as(&call->ask, request, &word, &list);
+    enum proposed proposed = await_conclave_rate_entry(request->client, &list);
+    if (proposed == PROPOSED_OK && !call->ask.wrong)
+        proposed = kv_await(list.all, list.count, &answers);
+    struct wire_in in = wire_in(buf_span(&answers));
+    if (call->ask.wrong)
+        kv_reply_wrong(&call->ask, request->reply);
+    else if (proposed != PROPOSED_OK)
+        kv_reply_refusal(&call->ask, proposed, request->reply);
+    else
+        kv_reply(&call->ask, &in, request->reply);
+    buf_free(&answers);
+    free(list.all);
+}
+
 /* ---- The words ---------------------------------------------------------------- */
 
 /* Whether the SET or PEXPIRE in the script would accept its time. */
@@ -266,8 +328,10 @@ static void evaluate(struct client_request *request)
         call.args = call.keys + keys;
         call.arg_count = request->argc - 3 - (int)keys;
         bool has_time = call.deed != RELEASE && call.deed != LEFT;
-        if (keys == 0 || call.arg_count < 1 + has_time ||
-            (has_time && word_to_int(call.args[1], &call.ms) != OK))
+        if (call.deed == ADD || call.deed == ADD_IF_EXISTS)
+            await_add(&call, request);
+        else if (keys == 0 || call.arg_count < 1 + has_time ||
+                 (has_time && word_to_int(call.args[1], &call.ms) != OK))
             resp_error(request->reply, "ERR this script takes a key, a token%s",
                        has_time ? " and a time in milliseconds" : "");
         else if (!has_valid_time(&call))

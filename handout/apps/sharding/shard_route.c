@@ -12,6 +12,7 @@
 #include "client_cluster.h"
 #include "client_health.h"
 #include "conclave_addresses.h"
+#include "conclave_write_rate.h"
 #include "kv_ask.h"
 #include "kv_clock.h"
 #include "node.h"
@@ -270,6 +271,13 @@ static enum proposed await_with_deadline(const struct kv_command commands[],
                                 !kv_is_read(commands, count));
 }
 
+static bool is_elsewhere(const struct kv_command *command)
+{
+    uint32_t named = shards_of(command);
+
+    return named != 0 && shards[__builtin_ctz(named)].phase != SHARD_SERVING;
+}
+
 void shard_route_start(void)
 {
     shard_upgrade_start();
@@ -279,5 +287,6 @@ void shard_route_start(void)
     kv_below.refuse = refuse;
     kv_below.add_guard = add_guard;
     kv_below.put_elsewhere = put_elsewhere;
+    conclave_rate_hooks.is_elsewhere = is_elsewhere;
     client_ranges = ranges;
 }

@@ -26,6 +26,7 @@ void app_start(void)
     txn_queue_start();
     txn_front_start();
     txn_words_start();
+    conclave_txn_rate_start();
     kv_front_start();
     kv_multi_start();
     kv_text_start();

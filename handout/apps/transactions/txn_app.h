@@ -64,6 +64,9 @@ void txn_status_note_end(const struct txn_entry *step, bool has_committed);
 void conclave_txn_status_put_coordinated(struct client_request *request);
 void conclave_txn_status_note_sent(const struct txn_entry *step);
 
+/* txn_rate.c: applies write_rate to transactions. Call it after txn_queue_start. */
+void conclave_txn_rate_start(void);
+
 /* txn_words.c: TXN ... */
 void txn_words_start(void);
 

@@ -25,6 +25,7 @@
 #include "app.h"
 #include "cancel.h"
 #include "client_table.h"
+#include "conclave_write_rate.h"
 #include "kv_ask.h"
 #include "kv_pairs.h"
 #include "routing.h"
@@ -302,6 +303,7 @@ static void transfer(struct client_request *request)
     struct buf answers = {0};
     struct cancel scope;
     struct kv_ask ask;
+    enum proposed admitted;
     bool is_refused;
 
     kv_ask_read_as(&ask, request, &word, &list);
@@ -309,6 +311,9 @@ static void transfer(struct client_request *request)
         ask.wrong = TRANSFER_USAGE;
     if (ask.wrong)
         kv_reply_wrong(&ask, request->reply);
+    else if ((admitted = await_conclave_rate_transaction(request->client,
+                                                         &list)) != PROPOSED_OK)
+        kv_reply_refusal(&ask, admitted, request->reply);
     else if (kv_below.await_together(list.all, list.count, &answers,
                                      &is_refused) == PROPOSED_OK)
         put_balances(&ask, buf_span(&answers));
