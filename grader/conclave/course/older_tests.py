@@ -43,6 +43,7 @@ class OlderTests:
         """The number of a kit that somebody names. BadKit."""
         number = _ALSO_CALLED.get(name, name.partition("+")[0])
         if number not in (*self._all, self._today):
+            self._lines(number, "tests")  # Raises if the list is unreadable.
             raise BadKit(f"there is no kit {name}; the known kits are "
                          f"{', '.join((*self._all, self._today))}")
         return number
