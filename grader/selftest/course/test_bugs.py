@@ -65,8 +65,7 @@ class Counting(unittest.TestCase):
 
     def test_a_test_that_was_not_run_has_caught_nothing(self):
         catch = bugs.Catch(self.bug, [[self.result(
-            "rpc/one", "failed", observed="not run: it needs rpc/two, which "
-            "failed")]])
+            "rpc/one", "failed", needs="rpc/two")]])
         self.assertEqual(catch.caught, 0)
 
     def test_no_verdict_is_no_catch(self):
