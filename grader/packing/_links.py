@@ -9,6 +9,7 @@ import re
 import urllib.parse
 from typing import Collection, Dict, Mapping
 
+from conclave.course import _markdown
 from conclave.course._step_heading import HEADING
 
 from .archive import Entry
@@ -45,7 +46,7 @@ def step_addresses(assignments: Mapping[str, str]) -> Dict[str, str]:
     """For each step's name, its heading's address from a page in docs/."""
     addresses = {}
     for page, text in assignments.items():
-        for heading in HEADING.finditer(text):
+        for heading in HEADING.finditer(_markdown.masked(text)):
             name = heading[0].rstrip(" )").rpartition("(")[2]
             addresses[name] = f"../{page}#{slug(heading[0])}"
     return addresses

@@ -18,6 +18,7 @@ from typing import Callable, Dict, List, Sequence
 
 from basics.manifest import OPEN_LABS
 from conclave.course import contracts, guidance, hints_format, starters, tasks
+from conclave.course._markdown import masked, unmasked
 from conclave.course.course_file import CourseFile
 
 from .archive import Entry
@@ -98,15 +99,15 @@ def _keep_recipes(files: Dict[str, Entry], folder: str) -> bool:
     recipe."""
     name = f"labs/{folder}/{tasks.HINTS}"
     text = files[name].content.decode() if name in files else ""
-    text = "\n" + hints_format.normalized(text)
+    text = "\n" + masked(hints_format.normalized(text))
     heading = f"\n{tasks.RECIPE_HEADING}\n"
     kept = [f"\n## {one.splitlines()[0]}\n{heading}"
             f"{one.partition(heading)[2].rstrip()}\n"
             for one in text.split("\n## ")[1:] if heading in one]
     if kept:
-        files[name] = Entry("".join([
+        files[name] = Entry(unmasked("".join([
             "# Recipes\n\nEach recipe is one way to reach the goal of a step "
-            "in the [assignment](README.md).\n", *kept]).encode())
+            "in the [assignment](README.md).\n", *kept])).encode())
     return bool(kept)
 
 
@@ -122,8 +123,8 @@ def _edit(files: Dict[str, Entry], name: str, change: Callable[[str], str]
 def _section(text: str, heading: str) -> str:
     """Removes a section, with its subsections."""
     depth = heading.count("#")
-    return re.sub(rf"^{re.escape(heading)} *\n.*?(?=^#{{1,{depth}}} |\Z)", "",
-                  text, flags=re.MULTILINE | re.DOTALL)
+    section = rf"(?ms)^{re.escape(heading)} *\n.*?(?=^#{{1,{depth}}} |\Z)"
+    return unmasked(re.sub(section, "", masked(text)))
 
 
 def without_mentions(text: str, names: Sequence[str]) -> str:

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from typing import Callable, Container
 
 from ..common.failure import FAILED, PASSED
+from ..course._markdown import masked, unmasked
 from ..course.results import TestResult
 from ..course.rule import tidy
 from ..course.spec import HUNTING, SIM, Test
@@ -62,8 +63,9 @@ def part(title: str, *, part: str, points: int, node: str, before: int
 
 def only_parts(text: str, parts: Container[str]) -> str:
     """Removes the `## Part X` sections of other parts from a Markdown page."""
-    kept = re.sub(r"(?ms)^## Part (\w)\b.*?(?=^## |\Z)",
-                  lambda found: found[0] if found[1] in parts else "", text)
+    kept = unmasked(re.sub(
+        r"(?ms)^## Part (\w)\b.*?(?=^## |\Z)",
+        lambda found: found[0] if found[1] in parts else "", masked(text)))
     return text if kept == text else re.sub(
         r"Plan \*\*[^.]*\.", "Plan **2 to 3 hours** per part.", kept)
 
