@@ -140,8 +140,6 @@ enum proposed await_conclave_rate(struct client *client, uint32_t tokens)
 enum proposed await_conclave_rate_entry(struct client *client,
                                         const struct kv_list *list)
 {
-    if (!is_limited())
-        return PROPOSED_OK;
     return await_conclave_rate(client, count_tokens(list, 0, list->count));
 }
 
