@@ -6,10 +6,12 @@ then the entries in sorted order, each as tag (2), permissions (2) and id (4).
 
 from __future__ import annotations
 
+import contextlib
+import errno
 import os
 import struct
 from pathlib import Path
-from typing import Dict, Tuple
+from typing import Dict, Tuple, Union
 
 USER, GROUP = 2, 8  # the tags of the entries that have an id
 OWNER, OWN_GROUP, _MASK, OTHERS = ((tag, 2**32 - 1) for tag in (1, 4, 16, 32))
@@ -43,13 +45,27 @@ def has_names(acl: Acl) -> bool:
     return any(tag in (USER, GROUP) for tag, _ in acl)
 
 
+def is_supported(file: Union[Path, int]) -> bool:
+    try:
+        os.getxattr(file, _ACCESS)
+    except OSError as error:
+        return error.errno != errno.ENOTSUP
+    return True
+
+
 def write(handle: int, acl: Acl, setgid: int) -> None:
+    with contextlib.suppress(OSError):  # chmod would keep the inherited entries.
+        _write(handle, {key: acl[key] for key in (OWNER, OWN_GROUP, OTHERS)})
     os.chmod(handle,
              setgid | acl[OWNER] << 6 | acl[OWN_GROUP] << 3 | acl[OTHERS])
-    if has_names(acl):
+    if has_names(acl) and is_supported(handle):
         mask = 0
         for key in acl.keys() - {OWNER, OTHERS}:
             mask |= acl[key]
-        os.setxattr(handle, _ACCESS, struct.pack("<I", 2) + b"".join(
-            struct.pack("<HHI", tag, bits, number)
-            for (tag, number), bits in sorted({**acl, _MASK: mask}.items())))
+        _write(handle, {**acl, _MASK: mask})
+
+
+def _write(handle: int, acl: Acl) -> None:
+    os.setxattr(handle, _ACCESS, struct.pack("<I", 2) + b"".join(
+        struct.pack("<HHI", tag, bits, number)
+        for (tag, number), bits in sorted(acl.items())))

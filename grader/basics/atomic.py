@@ -113,8 +113,8 @@ def _partial(path: pathlib.Path) -> Iterator[pathlib.Path]:
 
 def _write(path: pathlib.Path, content: bytes, mode: int,
            sync: bool = False) -> None:
-    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode),
-              "wb") as file:
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL,
+                      _privacy.first_mode(mode)), "wb") as file:
         file.write(content)
         if sync:
             file.flush()

@@ -8,7 +8,7 @@ import pathlib
 import shutil
 import time
 
-from basics import _privacy
+from basics import _privacy, _staff
 from basics.atomic import replace_files
 from classroom.common.archive_bytes import (Entry, Files, tar_bytes,  # noqa: F401
                                             tar_gz_bytes, zip_bytes)
@@ -17,7 +17,7 @@ from classroom.common.archive_bytes import (Entry, Files, tar_bytes,  # noqa: F4
 def write_folder(files: Files, folder: pathlib.Path, mode: int = 0o777) -> None:
     """Makes the folder anew."""
     shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(mode, parents=True, exist_ok=True)
+    folder.mkdir(_privacy.first_mode(mode), parents=True, exist_ok=True)
     _privacy.grant(folder, folder)
     # With one date, a grade need not read the files to find edits (kit.edited).
     now = int(time.time()) - 2
@@ -36,22 +36,19 @@ def replace(path: pathlib.Path, content: bytes) -> None:
 
 
 def _write_autograder(files: Files, path: pathlib.Path, is_zipped: bool,
-                      is_public: bool) -> pathlib.Path:
-    """Writes the directory `path`, or PATH.zip. Returns what it wrote."""
+                      is_public: bool, staff: _staff.Staff) -> None:
     is_new = not path.parent.exists()
     # Students' packages may go here too.
     path.parent.mkdir(parents=True, exist_ok=True)
-    with contextlib.nullcontext() if is_public else _privacy.private():
+    with contextlib.nullcontext() if is_public else _privacy.private(path, staff=staff):
         if is_new:
             _privacy.grant(path.parent, path.parent)
         if is_zipped:
-            path = path.with_name(path.name + ".zip")
             replace(path, zip_bytes(files))
-            return path
+            return
         write_folder(files, path)
     if not is_public:
         # The directory keeps others out. A platform runs as another user.
         for file in path.rglob("*"):
             mode = file.stat().st_mode
             file.chmod(mode | (0o055 if mode & 0o100 else 0o044))
-    return path

@@ -12,7 +12,7 @@ import os
 import pathlib
 from typing import Any, Dict, List, Sequence
 
-from basics import _privacy
+from basics import _denied, _privacy
 from conclave.course.course_file import BadCourse, CourseFile, read
 from conclave.course.course_keys import LabKeys, keys_of
 
@@ -64,7 +64,7 @@ class CourseSettings:
         self.warnings: List[str] = []
         if not (plan.path and labs):
             return
-        user, path = _privacy.owner_of(plan.path), str(plan.path.resolve())
+        user, path = _denied.owner_of(plan.path), str(plan.path.resolve())
         keys, own = _digests(plan, labs), [user, path]
         old, files = record.get("keys", keys), record.get("files", [own])
         if keys != old and _agrees(files[0][1], plan, labs):

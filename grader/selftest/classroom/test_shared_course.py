@@ -9,7 +9,7 @@ import random
 import re
 import subprocess
 
-from basics import _privacy
+from basics import _access_notes, _privacy
 from staff_server import (ASSISTANT, CLASS, CLOSED, EVERYONE, INSTRUCTOR, LABS,
                           PRIVATE, STAFF, STUDENT, Directory, Server, as_user,
                           make_directory, readable, tree)
@@ -76,8 +76,7 @@ class Sequences(Server):
 class Permissions(Server):
     def advice(self):
         """What the instructor's grade says about access to the results."""
-        return re.findall("note: .*chmod.*results$", self.grade(INSTRUCTOR),
-                          re.MULTILINE)
+        return re.findall("note: .*(?:can read|no access to) [^ ]*results.*", self.grade(INSTRUCTOR))
 
     def test_another_labs_rewritten_results_keep_their_access(self):
         for name in "first lab shared", "second lab shared":
@@ -93,19 +92,24 @@ class Permissions(Server):
     def check_sharing_lasts(self, reader):
         for score, user in enumerate((ASSISTANT, 0, INSTRUCTOR), 2):
             self.upload("rpc", score)
-            self.assertIn(f"{reader} can read",
-                          self.grade(user, umask=0o077))
+            output = self.grade(user, umask=0o077)
+            # A note does not name the user's own account.
+            is_named = reader and reader != f"the account {user}"
+            named = re.findall("note: (.*) can read [^ ]*results. Name the staff", output)
+            self.assertEqual(len(named), 1 if is_named else 0, output)
+            self.assertIn(reader if is_named else "", "".join(named))
+            self.assertNotIn("List colleagues", output)
             self.check_access("rpc", True, f"account {user} graded")
 
-    def test_the_command_that_closes_an_open_directory_shares_results(self):
+    def test_the_key_shares_results_in_an_open_directory(self):
         self.start(Directory(0o2775, False), PRIVATE)
         advice, = self.advice()
-        self.assertIn(f"If the group {STAFF} has only staff", advice)
+        self.assertIn(f"the group {STAFF} will get no access", advice)
         self.assertEqual(self.advice(), [])
-        as_user(INSTRUCTOR, lambda: subprocess.check_call(
-            advice.rpartition(": ")[2], shell=True))
-        self.check_sharing_lasts(f"the group {STAFF}")
-        self.assertTrue(_privacy.is_for_staff(pathlib.Path("rpc")))
+        self.declare(f"@{STAFF}")
+        # This is the manual's command for existing files.
+        self.setfacl("-Rm", f"g:{STAFF}:rwX", "rpc/results")
+        self.check_sharing_lasts(None)
 
     def test_results_that_were_shared_later_with_setfacl_stay_shared(self):
         self.start(PRIVATE, PRIVATE)
@@ -122,17 +126,59 @@ class Permissions(Server):
         os.chmod("rpc/results", 0o770)  # New files get their writer's group.
         self.grade(ASSISTANT)
         self.check_access("rpc", True)
-        self.assertIn(f"the group {CLASS + 1} can", _privacy.notes(
+        self.assertIn(f"the group {CLASS + 1} can", _access_notes.notes(
             pathlib.Path("rpc/results/marks.csv"))[0])
 
     def test_a_closed_group_that_includes_students_is_named(self):
         self.start(Directory(0o2770, True, CLASS), PRIVATE)
         note, = self.advice()
         self.assertIn(f"the group {CLASS} can read", note)
+        self.assertTrue(note.endswith(f": staff = @{CLASS}"), note)
+        self.declare(f"{ASSISTANT}")
+        note, = self.advice()
         subprocess.check_call(note.rpartition(": ")[2], shell=True)
         self.upload("rpc", 2)
         self.assertEqual(self.advice(), [])
-        self.check_access("rpc", False)
+        self.check_access("rpc", True)
+
+    def test_a_class_that_reads_an_older_kits_results_is_shut_out(self):
+        self.grade(INSTRUCTOR)
+        self.setfacl("-Rm", f"g:{CLASS}:rX", "rpc")
+        alarm, offer = self.advice()
+        self.assertIn(f"the group {CLASS} can read", alarm)
+        subprocess.check_call(alarm.rpartition(": ")[2], shell=True)
+        self.assertEqual(self.advice(), [offer])
+        self.check_access("rpc", True)
+
+    def test_a_change_of_the_staff_regrades_nothing(self):
+        self.grade(INSTRUCTOR)
+        self.run_as(INSTRUCTOR, "--report rpc/results --accept")
+        result = pathlib.Path("rpc/results/students/alderann-101/result.json")
+        before = result.stat().st_ino, result.stat().st_mtime_ns
+        self.declare(f"@{STAFF}")
+        self.assertNotRegex(self.grade(ASSISTANT), "can read [^ ]*results|differ|changed")
+        self.assertEqual((result.stat().st_ino, result.stat().st_mtime_ns), before)
+
+    def test_an_unknown_name_is_reported_and_locks_nobody_out(self):
+        self.grade(INSTRUCTOR)
+        self.declare("no-such-group")
+        self.upload("rpc", 2)
+        for lab in LABS:
+            self.assertIn("no account or group 'no-such-group'",
+                          self.grade(INSTRUCTOR, lab))
+            self.check_access(lab, lab == "rpc")
+
+    def test_results_and_exports_go_to_the_declared_staff(self):
+        self.start(*[Directory(0o2770, True, CLASS)] * 2)
+        self.declare(f"{INSTRUCTOR}, {ASSISTANT}")
+        for lab, user in zip(LABS, (ASSISTANT, 0)):
+            self.assertNotRegex(self.grade(user, lab), "note: .*results")
+        self.run_as(ASSISTANT, "--term --out rpc/term.csv")
+        self.run_as(INSTRUCTOR, "rpc/results --export jplag --out rpc/e")
+        paths = tree("rpc")[1:] + tree("election")[1:]
+        for user in INSTRUCTOR, ASSISTANT:
+            self.assertEqual(readable(user, paths), paths)
+        self.assertEqual(readable(STUDENT, paths), [])
 
     def test_an_existing_open_directory_gets_private_files(self):
         self.start(PRIVATE, PRIVATE)

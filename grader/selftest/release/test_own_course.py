@@ -12,7 +12,7 @@ from unittest import mock
 
 import doc_pages
 from authoring import consistency
-from basics import _privacy
+from basics import _access_notes
 from conclave.course import course_file, discover
 from packing import __main__ as packing
 from packing import _links, files, site_pages
@@ -136,7 +136,7 @@ class MitOrder(unittest.TestCase):
         self.assertRegex(output, r"Warning: \S+Answers.pdf was not packed")
 
     def test_an_autograder_names_its_points_and_keeps_its_file_name(self):
-        with mock.patch.object(_privacy, "notes", lambda *paths: [
+        with mock.patch.object(_access_notes, "notes", lambda *paths, secret: [
                 f"Readers of {path}" for path in paths]):
             output = self.make("gradescope", "--no-check", "--labs", "16", "2")
         self.assertRegex(output, r"Readers of .*-gradescope-.*\.zip")

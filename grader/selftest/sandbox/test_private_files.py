@@ -14,7 +14,7 @@ import time
 import unittest
 from unittest import mock
 
-from basics import _privacy
+from basics import _access_notes, _denied, _privacy, _staff
 from conclave.course.course_file import CourseFile
 from packing import __main__ as packing
 from packing import archive
@@ -38,7 +38,7 @@ class Modes(InOpenDirectory):
     def test_only_a_directory_for_the_staff_gives_its_group_access(self):
         for directory, expected in ((0o755, 0o600), (0o770, 0o600),
                                     (0o2775, 0o600), (0o2770, 0o660),
-                                    (0o2750, 0o640)):
+                                    (0o2750, 0o600)):
             self.top.chmod(directory)
             path = self.top / oct(directory) / "marks.csv"
             with _privacy.private():
@@ -74,19 +74,23 @@ class Modes(InOpenDirectory):
             self.assertEqual((self.top / oct(mode)).stat().st_mode & 0o777,
                              expected)
 
-    def test_only_a_groups_open_directory_gets_advice_on_sharing(self):
-        for mode, inner, is_advised in (
+    def test_a_group_that_might_expect_access_and_gets_none_is_named(self):
+        for mode, inner, is_named in (
                 (0o2775, 0o2755, True), (0o2755, 0o2755, False),
-                (0o3777, 0o2755, False), (0o2775, 0o2700, False)):
+                (0o3777, 0o2755, False), (0o2775, 0o2700, False),
+                (0o755, 0o2750, True), (0o755, 0o750, False),
+                (0o2770, 0o2755, False)):
             path = self.top / f"{mode}-{inner}/marks.csv"
             path.parent.mkdir()
             path.parent.chmod(inner)
             self.top.chmod(mode)
-            with contextlib.redirect_stderr(io.StringIO()) as output, \
-                    _privacy.private(path, self.top / "unwritten"):
+            with _privacy.private(path), \
+                    mock.patch.object(_staff.Staff, "includes", lambda *_: False):
+                notes = "".join(_access_notes.notes(path))
                 archive.replace(path, b"")
-            self.assertEqual(output.getvalue().count(
-                f"chmod o-rwx {self.top};"), is_advised, (mode, inner))
+                self.assertNotIn("no access", "".join(_access_notes.notes(path)))
+            self.assertEqual(f"will get no access to {path}. List colleagues"
+                             in notes, is_named, (mode, inner))
 
     @unittest.skipUnless(shutil.which("setfacl"), "needs setfacl")
     def test_an_acls_mask_is_not_taken_for_the_groups_permissions(self):
@@ -95,7 +99,9 @@ class Modes(InOpenDirectory):
         self.top.chmod(0o2750)
         subprocess.check_call(
             ["setfacl", "-m", f"u:{COLLEAGUE}:rwx", self.top])
-        self.assertFalse(_privacy.is_for_staff(self.top / "inner"))
+        with _privacy.private():
+            archive.replace(self.top / "inner/file", b"")
+        self.assertEqual((self.top / "inner/file").stat().st_mode & 0o777, 0o600)
 
     @unittest.skipUnless(shutil.which("setfacl"), "needs setfacl")
     def test_a_file_that_was_closed_does_not_inherit_an_acl_again(self):
@@ -106,7 +112,7 @@ class Modes(InOpenDirectory):
             with _privacy.private():
                 archive.replace(path, b"")
             self.assertEqual(path.stat().st_mode & 0o777, mode)
-            self.assertEqual(len(_privacy.notes(path)), count)
+            self.assertEqual(len(_access_notes.notes(path)), count)
             path.chmod(0o600)
 
     def test_the_rule_applies_neither_to_packages_nor_through_links(self):
@@ -122,23 +128,26 @@ class Modes(InOpenDirectory):
 
     def test_an_unreadable_secret_is_not_called_missing(self):
         plan = CourseFile(secret=self.top / "closed/secret")
-        with mock.patch.object(_privacy, "unreadable", return_value="why"):
+        with mock.patch.object(_denied, "unreadable", return_value="why"):
             self.assertEqual(packing._privacy_advice(plan)[-1], "note: why")
 
     def test_an_instructor_is_advised_before_students_start(self):
         kit, secret = self.top / "kit", self.top / "my secret"
         archive.replace(kit / "solution/rpc.c", b"")
-        with mock.patch.object(packing, "ROOT", kit):
+        with mock.patch.object(packing, "ROOT", kit), \
+                mock.patch.object(packing.kit, "number", lambda _: "1.0"), \
+                contextlib.redirect_stdout(io.StringIO()):
             notes = packing._privacy_advice(CourseFile(secret=secret))
             self.assertEqual(len(notes), 2)
-            for note in notes:
-                subprocess.check_call(note.rpartition(": ")[2], shell=True)
+            subprocess.check_call(notes[0].rpartition(": ")[2], shell=True)
+            self.assertRegex(notes[1], "create it: make secret$")
+            self.assertEqual(packing.main(["secret", "--secret", str(secret)]), 0)
             self.assertEqual(
                 packing._privacy_advice(CourseFile(secret=secret)), [])
+            secret.chmod(0o644)
+            note, = packing._privacy_advice(CourseFile(secret=secret))
+        self.assertIn("Replace the secret, and run: chmod o-rwx", note)
         self.assertGreater(len(secret.read_text()), 32)
-        self.top.chmod(0o2770)
-        notes = packing._privacy_advice(CourseFile(secret=self.top / "shared"))
-        self.assertRegex(notes[-1], r"for the group .+: .*\(umask 027;")
 
     def test_a_site_behind_a_link_stays_readable_when_it_is_rewritten(self):
         page, site = self.top / "www/index.html", self.top / "site"
@@ -167,7 +176,7 @@ class Modes(InOpenDirectory):
         others, users = "other accounts on this machine", "the group users"
         for modes, group, readers in (
                 ((0o711, 0o755, 0o644), "ada", [others]),
-                ((0o711, 0o755, 0o644), "users", [others, users]),
+                ((0o711, 0o755, 0o644), "users", [others]),
                 ((0o700, 0o755, 0o644), "ada", []),
                 ((0o755, 0o700, 0o644), "ada", []),
                 ((0o755, 0o755, 0o600), "users", []),
@@ -177,9 +186,10 @@ class Modes(InOpenDirectory):
             for path, mode in zip((self.top, results, results / "marks.csv"),
                                   modes):
                 path.chmod(mode)
-            with mock.patch.object(_privacy, "owner_of", lambda _: "ada"), \
+            accounts = {os.geteuid()} | ({STUDENT} if group == "users" else set())
+            with mock.patch.object(_staff, "_accounts_in", lambda _: accounts), \
                     mock.patch("grp.getgrgid", return_value=[group]):
-                notes = _privacy.notes(results, None, self.top / "missing")
+                notes = _access_notes.notes(results, None, self.top / "missing")
             self.assertEqual(
                 [(note.partition(" can read")[0], note.split()[-1])
                  for note in notes],
@@ -287,7 +297,7 @@ class SecondAccount(InOpenDirectory):
                 "--html ../out/pages --json ../out/own.json --junit",
                 "convert text ../out/own.json --all -o"):
             path = results / line.split()[0]
-            self.assertIn(f"the group {STAFF} can read {path};",
+            self.assertIn(f"the group {STAFF} can read {path}.",
                           self.run_watched(ASSISTANT, 0,
                                            f"grader/{line} {path}"))
 

@@ -10,7 +10,9 @@ import traceback
 import unittest
 import zipfile
 from typing import NamedTuple
+from unittest import mock
 
+from basics import _staff
 from intake_class import IntakeClass
 from paths import ROOT
 
@@ -45,6 +47,17 @@ class Directory(NamedTuple):
 CLOSED, PRIVATE = Directory(0o2770, True), Directory(0o755, False)
 
 
+def groups_of(user):
+    return [CLASS, STAFF] if user in (INSTRUCTOR, ASSISTANT) else [CLASS]
+
+
+def list_groups(test):
+    """The accounts exist only as ids, so the system lists no groups for them."""
+    patch = mock.patch.object(_staff, "_groups_of", groups_of)
+    patch.start()
+    test.addCleanup(patch.stop)
+
+
 def as_user(user, function, umask=0o022):
     """Calls the function in a child process of that account."""
     reader, writer = os.pipe()
@@ -52,7 +65,7 @@ def as_user(user, function, umask=0o022):
     if not child:
         try:
             if user:
-                os.setgroups([CLASS] if user == STUDENT else [CLASS, STAFF])
+                os.setgroups(groups_of(user))
                 os.setgid(EVERYONE)
                 os.setuid(user)
             os.umask(umask)
@@ -134,6 +147,13 @@ class Server(IntakeClass):
     def course(self, user, keys=""):
         os.chown(self.write(f"{user}/course.ini", COURSE.format(keys)),
                  user, EVERYONE)
+
+    def declare(self, staff):
+        list_groups(self)
+        for user in INSTRUCTOR, ASSISTANT:
+            path = pathlib.Path(f"{user}/course.ini")
+            path.write_text(COURSE.format("").replace(
+                "[late]", f"staff = {staff}\n[late]"))
 
     def run_as(self, user, line, umask=0o022, statuses=(0, 1)):
         """Root works with the instructor's course file."""
