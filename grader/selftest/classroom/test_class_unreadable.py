@@ -5,7 +5,7 @@ import pathlib
 
 from intake_class import SCORES
 from staff_server import (ASSISTANT, CLOSED, EVERYONE, INSTRUCTOR, LABS,
-                          PRIVATE, STAFF, Directory, Server, make_directory)
+                          PRIVATE, STAFF, Server, make_directory)
 
 SLOW = 4
 
@@ -58,8 +58,9 @@ class Unreadable(Server):
                           self.run_as(ASSISTANT, f"{line} --reviewed {code}"))
 
     def test_results_that_are_read_only(self):
-        self.start(Directory(0o2750, True), PRIVATE)
         self.grade(INSTRUCTOR)
+        for path in pathlib.Path("rpc").rglob("*"):
+            path.chmod(path.stat().st_mode & ~0o020)
         self.assertRegex(
             self.run_as(ASSISTANT, "--report rpc/results", statuses=[2]),
             f"is read-only: it belongs to user {INSTRUCTOR}; ask")

@@ -119,6 +119,15 @@ class Key(unittest.TestCase):
                 self.assertEqual(_access_notes.notes(self.course), [])
         self.assertRegex(note, "the group tas can read .*: staff = tas$")
 
+    def test_an_empty_directorys_future_readers_are_named(self):
+        results = self.top / "results"
+        results.mkdir()
+        os.chown(results, ANN, USERS)
+        results.chmod(0o2770)
+        with _privacy.private(results):
+            note, = _access_notes.notes(results)
+        self.assertIn(f"the group all users can read {results}.", note)
+
     def test_a_new_file_in_open_results_gets_the_alarm_for_those(self):
         (self.top / "students").mkdir()
         (self.top / "class.json").touch()
