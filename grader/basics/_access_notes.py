@@ -28,8 +28,8 @@ def notes(*paths: Optional[Path], secret: Optional[Path] = None) -> List[str]:
         real = Path(os.path.realpath(path))
         if real in outputs and not os.path.lexists(real):
             directory = _privacy.existing_parent(real)
-            if record := _privacy.record_of(directory):  # It becomes a part of these results.
-                path = real = record.parent
+            if record := _privacy.record_of(directory):
+                path = real = record.parent  # It is a part of these results.
             else:
                 lines += _left_out(path, directory, staff)
         readers = _readers(real)
@@ -38,7 +38,9 @@ def notes(*paths: Optional[Path], secret: Optional[Path] = None) -> List[str]:
             if probable - offered:
                 writers |= probable
                 shared.append(path)
-            readers = {_EVERYONE} if _EVERYONE in readers else readers - probable
+            readers -= probable
+            if _EVERYONE in readers:
+                readers = {_EVERYONE}
         if readers:
             alarms.setdefault(frozenset(readers), []).append(path)
     for others, files in alarms.items():
@@ -50,13 +52,16 @@ def notes(*paths: Optional[Path], secret: Optional[Path] = None) -> List[str]:
         for file in files:
             for command in _remedy(file, others, staff):
                 commands.setdefault(command, []).append(file)
-        lines.append(f"note: {described(others)} can read {_quoted(files)}. {advice}: "
-                     + "; ".join(f"{key} {_quoted(commands[key])}" for key in sorted(commands)))
+        script = "; ".join(f"{command} {_quoted(commands[command])}"
+                           for command in sorted(commands))
+        lines.append(f"note: {described(others)} can read {_quoted(files)}. "
+                     f"{advice}: {script}")
     if writers:
         offered.update(writers)
-        lines.append(f"note: {described(writers)} can read {_quoted(shared)}. Name the staff "
-                     f"in {staff.course or 'a course file'}. If these readers include no "
-                     f"student, write: {_key(writers)}")
+        lines.append(
+            f"note: {described(writers)} can read {_quoted(shared)}. Name the "
+            f"staff in {staff.course or 'a course file'}. If these readers "
+            f"include no student, write: {_key(writers)}")
     return list(dict.fromkeys(lines))
 
 
@@ -86,10 +91,12 @@ def _unknown_names(staff: Staff) -> List[str]:
 def about_staff(staff: Staff, directory: Path) -> List[str]:
     """Why someone whom the key names may get no access in this directory."""
     lines = _unknown_names(staff)
-    namesake = _staff.find(f"@{staff.names[0]}") if len(staff.names) == 1 else None
-    if namesake and not staff.names[0].isdecimal() and not staff.includes(namesake):
-        lines.append(f"note: staff: '{staff.names[0]}' means the account; for "
-                     f"the group, write: staff = @{staff.names[0]}")
+    if len(staff.names) == 1 and not staff.names[0].isdecimal():
+        name = staff.names[0]
+        namesake = _staff.find(f"@{name}")
+        if namesake and not staff.includes(namesake):
+            lines.append(f"note: staff: '{name}' means the account; for the "
+                         f"group, write: staff = @{name}")
     if not _acl.is_supported(directory):
         group = _privacy.owning_group(staff, directory)
         served = Staff(members=[group] if group else [])
@@ -116,8 +123,9 @@ def _left_out(path: Path, directory: Path, staff: Staff) -> List[str]:
     lacking = _named(expected, info, os.R_OK) - _planned(directory, os.R_OK)
     if not lacking:
         return []
-    return [f"note: {described(lacking)} will get no access to {path}. List colleagues in the "
-            "course file's key `staff` (docs/instructor.md#shared-servers)"]
+    return [f"note: {described(lacking)} will get no access to {path}. List "
+            "colleagues in the course file's key `staff` "
+            "(docs/instructor.md#shared-servers)"]
 
 
 def _key(members: Set[Member]) -> str:
@@ -131,23 +139,26 @@ def _quoted(paths: List[Path]) -> str:
 
 
 def _remedy(path: Path, readers: FrozenSet[Member], staff: Staff) -> List[str]:
-    """Commands, without the path, that shut out the readers. Colleagues may have had
-    their access as some of those, so the declared staff get their own."""
+    """Commands, without the path, that shut out the readers. Colleagues may
+    have had access as some of those, so the declared staff get their own."""
     info = path.stat()
     own, access = (GROUP, info.st_gid), "rwX" if info.st_mode & 0o022 else "rX"
     is_plain = not _acl.has_names(_acl.read(path))
     group = _privacy.owning_group(staff, path)
     if readers == {_EVERYONE} and not staff.names:
         return ["chmod o-rwx"]
-    if group and is_plain and (staff.members == [group] or not _acl.is_supported(path)):
-        return [f"chgrp {shlex.quote(_staff.name_of(group))}", f"chmod g={access},o="]
-    if not _acl.is_supported(path) or is_plain and readers == {own} and not staff.names:
+    has_acls = _acl.is_supported(path)
+    if group and is_plain and (staff.members == [group] or not has_acls):
+        return [f"chgrp {shlex.quote(_staff.name_of(group))}",
+                f"chmod g={access},o="]
+    if not has_acls or is_plain and readers == {own} and not staff.names:
         return ["chmod go-rwx"]
     if staff.names:
         readers |= _named(_acl.read(path), info, os.R_OK | os.X_OK)
     entries = ["o::-", "g::-"] if own in readers else ["o::-"]
     for member in *sorted(readers - {_EVERYONE}), *staff.members:
-        entries.append(f"{'u' if member[0] == USER else 'g'}:{_staff.name_of(member)}:"
+        tag = "u" if member[0] == USER else "g"
+        entries.append(f"{tag}:{_staff.name_of(member)}:"
                        f"{'-' if member in readers else access}")
     return [f"setfacl -m {shlex.quote(','.join(entries))}"]
 
@@ -195,7 +206,7 @@ def _writers(path: Path) -> Set[Member]:
     for part in filter(os.path.exists, (path, *path.parents)):
         found.add((USER, part.stat().st_uid))
         admitted = _admitted({_EVERYONE}, part, os.W_OK)
-        if _EVERYONE not in admitted:  # The group of a directory like /tmp means nothing.
+        if _EVERYONE not in admitted:  # The group of /tmp is not the staff.
             found |= admitted
     return found
 

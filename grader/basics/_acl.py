@@ -54,7 +54,7 @@ def is_supported(file: Union[Path, int]) -> bool:
 
 
 def write(handle: int, acl: Acl, setgid: int) -> None:
-    with contextlib.suppress(OSError):  # chmod would keep the inherited entries.
+    with contextlib.suppress(OSError):  # chmod keeps inherited entries.
         _write(handle, {key: acl[key] for key in (OWNER, OWN_GROUP, OTHERS)})
     os.chmod(handle,
              setgid | acl[OWNER] << 6 | acl[OWN_GROUP] << 3 | acl[OTHERS])

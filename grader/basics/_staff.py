@@ -53,7 +53,7 @@ def resolve(names: Sequence[str], course: Optional[Path]) -> Staff:
 
 
 def find(name: str) -> Optional[Member]:
-    """The account with this name or id, or else the group. @NAME is a group."""
+    """The account of this name or id, or else the group. @NAME is a group."""
     bare = name.removeprefix("@")
     if bare.isdecimal() and int(bare) < 2**32 - 1:
         return USER if bare == name else GROUP, int(bare)
@@ -67,7 +67,9 @@ def find(name: str) -> Optional[Member]:
 def name_of(member: Member) -> str:
     tag, number = member
     try:
-        return (pwd.getpwuid if tag == USER else grp.getgrgid)(number)[0]
+        if tag == USER:
+            return pwd.getpwuid(number)[0]
+        return grp.getgrgid(number)[0]
     except KeyError:
         return str(number)
 

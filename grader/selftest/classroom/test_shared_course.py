@@ -76,7 +76,8 @@ class Sequences(Server):
 class Permissions(Server):
     def advice(self):
         """What the instructor's grade says about access to the results."""
-        return re.findall("note: .*(?:can read|no access to) [^ ]*results.*", self.grade(INSTRUCTOR))
+        return re.findall("note: .*(?:can read|no access to) [^ ]*results.*",
+                          self.grade(INSTRUCTOR))
 
     def test_another_labs_rewritten_results_keep_their_access(self):
         for name in "first lab shared", "second lab shared":
@@ -95,7 +96,8 @@ class Permissions(Server):
             output = self.grade(user, umask=0o077)
             # A note does not name the user's own account.
             is_named = reader and reader != f"the account {user}"
-            named = re.findall("note: (.*) can read [^ ]*results. Name the staff", output)
+            named = re.findall(
+                "note: (.*) can read [^ ]*results. Name the staff", output)
             self.assertEqual(len(named), 1 if is_named else 0, output)
             self.assertIn(reader if is_named else "", "".join(named))
             self.assertNotIn("List colleagues", output)
@@ -156,8 +158,10 @@ class Permissions(Server):
         result = pathlib.Path("rpc/results/students/alderann-101/result.json")
         before = result.stat().st_ino, result.stat().st_mtime_ns
         self.declare(f"@{STAFF}")
-        self.assertNotRegex(self.grade(ASSISTANT), "can read [^ ]*results|differ|changed")
-        self.assertEqual((result.stat().st_ino, result.stat().st_mtime_ns), before)
+        self.assertNotRegex(self.grade(ASSISTANT),
+                            "can read [^ ]*results|differ|changed")
+        self.assertEqual((result.stat().st_ino, result.stat().st_mtime_ns),
+                         before)
 
     def test_an_unknown_name_is_reported_and_locks_nobody_out(self):
         self.grade(INSTRUCTOR)

@@ -85,10 +85,12 @@ class Modes(InOpenDirectory):
             path.parent.chmod(inner)
             self.top.chmod(mode)
             with _privacy.private(path), \
-                    mock.patch.object(_staff.Staff, "includes", lambda *_: False):
+                    mock.patch.object(_staff.Staff, "includes",
+                                      lambda *_: False):
                 notes = "".join(_access_notes.notes(path))
                 archive.replace(path, b"")
-                self.assertNotIn("no access", "".join(_access_notes.notes(path)))
+                self.assertNotIn("no access",
+                                 "".join(_access_notes.notes(path)))
             self.assertEqual(f"will get no access to {path}. List colleagues"
                              in notes, is_named, (mode, inner))
 
@@ -101,7 +103,8 @@ class Modes(InOpenDirectory):
             ["setfacl", "-m", f"u:{COLLEAGUE}:rwx", self.top])
         with _privacy.private():
             archive.replace(self.top / "inner/file", b"")
-        self.assertEqual((self.top / "inner/file").stat().st_mode & 0o777, 0o600)
+        self.assertEqual((self.top / "inner/file").stat().st_mode & 0o777,
+                         0o600)
 
     @unittest.skipUnless(shutil.which("setfacl"), "needs setfacl")
     def test_a_file_that_was_closed_does_not_inherit_an_acl_again(self):
@@ -141,7 +144,8 @@ class Modes(InOpenDirectory):
             self.assertEqual(len(notes), 2)
             subprocess.check_call(notes[0].rpartition(": ")[2], shell=True)
             self.assertRegex(notes[1], "create it: make secret$")
-            self.assertEqual(packing.main(["secret", "--secret", str(secret)]), 0)
+            self.assertEqual(
+                packing.main(["secret", "--secret", str(secret)]), 0)
             self.assertEqual(
                 packing._privacy_advice(CourseFile(secret=secret)), [])
             secret.chmod(0o644)
@@ -186,10 +190,12 @@ class Modes(InOpenDirectory):
             for path, mode in zip((self.top, results, results / "marks.csv"),
                                   modes):
                 path.chmod(mode)
-            accounts = {os.geteuid()} | ({STUDENT} if group == "users" else set())
-            with mock.patch.object(_staff, "_accounts_in", lambda _: accounts), \
+            accounts = {os.geteuid(), STUDENT if group == "users" else 0}
+            with mock.patch.object(_staff, "_accounts_in",
+                                   lambda _: accounts), \
                     mock.patch("grp.getgrgid", return_value=[group]):
-                notes = _access_notes.notes(results, None, self.top / "missing")
+                notes = _access_notes.notes(
+                    results, None, self.top / "missing")
             self.assertEqual(
                 [(note.partition(" can read")[0], note.split()[-1])
                  for note in notes],

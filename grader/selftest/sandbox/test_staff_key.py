@@ -40,7 +40,8 @@ def by(entries, field):
 
 
 def groups_of(login, primary):
-    return [primary, *(group.gr_gid for group in GROUPS if login in group.gr_mem)]
+    return [primary,
+            *(group.gr_gid for group in GROUPS if login in group.gr_mem)]
 
 
 @unittest.skipUnless(os.geteuid() == 0, "needs root, to give files away")
@@ -54,16 +55,19 @@ class Key(unittest.TestCase):
         self.declare("tas")
         self.addCleanup(_staff._accounts_in.cache_clear)
         for patch in (
-                mock.patch.multiple(pwd, getpwnam=by(ACCOUNTS, 0), getpwuid=by(ACCOUNTS, 2),
+                mock.patch.multiple(pwd, getpwnam=by(ACCOUNTS, 0),
+                                    getpwuid=by(ACCOUNTS, 2),
                                     getpwall=ACCOUNTS.copy),
-                mock.patch.multiple(grp, getgrnam=by(GROUPS, 0), getgrgid=by(GROUPS, 2)),
+                mock.patch.multiple(grp, getgrnam=by(GROUPS, 0),
+                                    getgrgid=by(GROUPS, 2)),
                 mock.patch("os.getgrouplist", groups_of),
                 mock.patch.dict(os.environ, CONCLAVE_COURSE=str(self.course))):
             patch.start()
             self.addCleanup(patch.stop)
 
     def declare(self, names):
-        self.course.write_text(f"[course]\nsecret = keys/secret\nstaff = {names}\n")
+        self.course.write_text(
+            f"[course]\nsecret = keys/secret\nstaff = {names}\n")
         return course_file.read(self.course, ROOT)
 
     def staff(self, names):
@@ -80,18 +84,20 @@ class Key(unittest.TestCase):
 
     def test_a_name_is_an_account_or_else_a_group(self):
         staff = self.staff("cs, @cs tas 7 @7 nobody a\0b 99999999999 ann ann")
-        self.assertEqual(staff.members, [(USER, CS), (GROUP, CS), (GROUP, STAFF),
-                                         (USER, 7), (GROUP, 7), (USER, ANN)])
+        self.assertEqual(staff.members, [
+            (USER, CS), (GROUP, CS), (GROUP, STAFF), (USER, 7), (GROUP, 7),
+            (USER, ANN)])
         self.assertEqual(staff.unknown, ["nobody", "a\0b", "99999999999"])
         for member in *staff.members, (GROUP, USERS):
-            self.assertEqual(self.staff(_staff.spelling(member)).members, [member])
+            self.assertEqual(self.staff(_staff.spelling(member)).members,
+                             [member])
 
     def test_the_course_files_owner_is_staff(self):
         os.chown(self.course, ANN, ANN)
         self.assertEqual(self.staff("bob").members, [(USER, BOB), (USER, ANN)])
         self.assertEqual(self.staff("tas").members, [(GROUP, STAFF)])
 
-    def test_a_group_with_an_accounts_name_is_personal_only_without_others(self):
+    def test_an_accounts_namesake_group_is_personal_only_without_others(self):
         secret = self.top / "secret"
         secret.touch(0o640)
         for owner, count in (ANN, 0), (CS, 1):
@@ -99,16 +105,19 @@ class Key(unittest.TestCase):
             self.assertEqual(len(_access_notes.notes(secret)), count)
             name = _staff.name_of((USER, owner))
             notes = _access_notes.about_staff(self.staff(name), self.top)
-            self.assertEqual([note.split()[-1] for note in notes], ["@cs"] * count)
+            self.assertEqual([note.split()[-1] for note in notes],
+                             ["@cs"] * count)
 
     def test_a_group_of_listed_accounts_raises_no_alarm(self):
         secret = self.top / "secret"
         secret.touch(0o640)
         for names, group, count in (("ann bob", STAFF, 0), ("ann", STAFF, 1),
-                                    ("ann bob", USERS, 1), ("tas sam", USERS, 0)):
+                                    ("ann bob", USERS, 1),
+                                    ("tas sam", USERS, 0)):
             os.chown(secret, 0, group)
             with _privacy.private(staff=self.staff(names)):
-                self.assertEqual(len(_access_notes.notes(secret)), count, names)
+                self.assertEqual(len(_access_notes.notes(secret)), count,
+                                 names)
 
     def test_a_command_offers_the_key_once(self):
         os.chown(self.top, ANN, STAFF)
@@ -143,11 +152,13 @@ class Key(unittest.TestCase):
                 ("ann bob", USERS, 0o600, 1), ("tas sam", STAFF, 0o660, 1)):
             os.chown(self.top, ANN, group)
             path = self.top / f"{names} {group}"
-            with mock.patch.multiple(os, getxattr=unsupported, setxattr=unsupported), \
+            with mock.patch.multiple(os, getxattr=unsupported,
+                                     setxattr=unsupported), \
                     _privacy.private(path, staff=self.staff(names)):
                 self.assertEqual(len(_access_notes.notes(path)), notes, path)
                 atomic.replace_file(path, "")
-            self.assertEqual(self.access(path), (mode, STAFF if mode & 0o60 else 0))
+            self.assertEqual(self.access(path),
+                             (mode, STAFF if mode & 0o60 else 0))
             self.assertEqual(path.stat().st_uid, ANN)
 
     def test_root_gives_nothing_to_a_directorys_unlisted_owner(self):
@@ -183,7 +194,8 @@ class Key(unittest.TestCase):
         self.assertEqual(self.access(secret), (0o660, STAFF))
         self.assertEqual(self.access(secret.parent), (0o2770, STAFF))
         text = secret.read_text()
-        for path, error in (secret, "already exists"), (secret / "x", "cannot write"):
+        for path, error in ((secret, "already exists"),
+                            (secret / "x", "cannot write")):
             status, output = self.make("secret", "--secret", str(path))
             self.assertEqual((status, secret.read_text()), (2, text))
             self.assertIn(error, output)
@@ -197,12 +209,15 @@ class Key(unittest.TestCase):
         self.assertEqual(output.count("no account or group 'bobb'"), 1)
 
     def test_exports_of_other_commands_go_to_the_staff(self):
-        result, text, package = (self.top / name for name in ("a.json", "a.txt", "a.zip"))
+        result, text, package = (self.top / name
+                                 for name in ("a.json", "a.txt", "a.zip"))
         with contextlib.ExitStack() as cleanup:
             cli._keep_private(parse(["--json", str(result)]), cleanup)
             atomic.replace_file(result, json.dumps({"labs": [], "seconds": 1}))
-        with mock.patch.multiple(convert, look=mock.Mock(), FORMS={"text": str}):
-            self.assertEqual(convert.main(["text", str(result), "--all", "-o", str(text)]), 0)
+        with mock.patch.multiple(convert, look=mock.Mock(),
+                                 FORMS={"text": str}):
+            self.assertEqual(convert.main(
+                ["text", str(result), "--all", "-o", str(text)]), 0)
         archive._write_autograder({}, package, True, False, self.staff("tas"))
         for path in result, text, package:
             self.assertEqual(self.access(path), (0o660, STAFF), path)

@@ -143,5 +143,6 @@ class Layouts(unittest.TestCase):
             self.assertEqual(allowed(STUDENT, files, os.R_OK), [], story)
             self.assertEqual(as_user(INSTRUCTOR, notes), [], story)
             for access, paths in before.items():
-                self.assertEqual(allowed(ASSISTANT, paths, access), paths, story)
+                self.assertEqual(allowed(ASSISTANT, paths, access), paths,
+                                 story)
         self.assertGreater(exposed, 0)

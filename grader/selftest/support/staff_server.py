@@ -52,7 +52,7 @@ def groups_of(user):
 
 
 def list_groups(test):
-    """The accounts exist only as ids, so the system lists no groups for them."""
+    """The accounts exist only as ids, so the system lists no groups."""
     patch = mock.patch.object(_staff, "_groups_of", groups_of)
     patch.start()
     test.addCleanup(patch.stop)
