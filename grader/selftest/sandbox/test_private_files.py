@@ -303,7 +303,7 @@ class SecondAccount(InOpenDirectory):
                 "--html ../out/pages --json ../out/own.json --junit",
                 "convert text ../out/own.json --all -o"):
             path = results / line.split()[0]
-            self.assertIn(f"the group {STAFF} can read {path}.",
+            self.assertIn(f"the group {STAFF} can read {results}.",
                           self.run_watched(ASSISTANT, 0,
                                            f"grader/{line} {path}"))
 
