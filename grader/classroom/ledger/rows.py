@@ -177,6 +177,13 @@ def is_changed(before: Row, after: Row) -> bool:
     return not before or bool(differing(before, after, ("grade", *FACTS)))
 
 
+def is_recalculated(before: Row, after: Row) -> bool:
+    """Whether the score alone differs, as after a correction of the kit."""
+    old, new = points(before), points(after)
+    return bool(old and new and old.maximum == new.maximum) and \
+        "decisions" in before and not differing(before, after, FACTS)
+
+
 def causes(before: Row, after: Row) -> List[str]:
     """The columns that explain a change."""
     found = differing(before, after, FACTS)
