@@ -61,13 +61,14 @@ class Score:
     is_held: bool = False   # It is relative, so it conflicts with no total.
 
     def of(self, before: float, most: float) -> float:
-        """The points then; never less than nothing."""
+        """The points then. Only a column of deductions goes below 0."""
         if self.is_full:
             return most
         if not self.is_relative:
             return self.points
-        by = before * self.points / 100 if self.is_share else self.points
-        return max(0.0, round(before + by, 2))
+        by = abs(before) * self.points / 100 if self.is_share else self.points
+        after = round(before + by, 2) if by else before
+        return after if before < 0 else max(0.0, after)
 
 
 @dataclass(frozen=True)
@@ -257,9 +258,8 @@ def _doubled(overrides: Sequence[Override]) -> Iterator[str]:
 
 def combined(overrides: Sequence[Override]
              ) -> Tuple[List[Override], List[str]]:
-    """The resolved entries of all files in the order in which they apply, and
-    warnings. A file's change of a score applies after another file has set
-    that score, and two files must not set it differently. Trouble."""
+    """The resolved entries of all files, and warnings. Two files must not set
+    a score differently. Trouble."""
     first: Dict[Override, Override] = {}
     unique, warnings = [], []
     for over in overrides:
@@ -275,17 +275,13 @@ def combined(overrides: Sequence[Override]
         if same.file == over.file:
             unique.append(over)
     setters: Dict[Tuple[str, str], List[Override]] = {}  # by what they set
-    changes: List[Override] = []
-    for over in reversed([one for one in unique if one.worth is None]):
+    for over in reversed([one for one in unique
+                          if one.worth is None and not one.score.is_relative]):
         targets = [(over.what, name) for name in over.tests or (over.name,)]
         later = [other for target in targets
                  for other in setters.get(target, ())
                  if over.student == other.student
                  or EVERYBODY in (over.student, other.student)]
-        if over.score.is_relative:
-            if all(other.file != over.file for other in later):
-                changes.append(over)
-            continue
         for other in later:
             if other.file != over.file and (over.score, over.tests) != (
                     other.score, other.tests) and not (
@@ -296,8 +292,6 @@ def combined(overrides: Sequence[Override]
                               f"one student; {CONFLICT}")
         for target in targets:
             setters.setdefault(target, []).append(over)
-    if len({one.file for one in unique}) > 1:
-        unique.sort(key=set(changes).__contains__)
     return unique, [*warnings, *_doubled(unique)]
 
 
@@ -343,13 +337,14 @@ def priced(graded: Sequence[Graded], overrides: Sequence[Override]
         whole = sum(most[test] for test in over.tests)
         for test in over.tests:
             share = most[test] / whole if whole else 1 / len(over.tests)
-            prices[test] = (share * (over.worth or 0.0), over.total_stays)
+            if share or not over.worth:  # A test without points stays as it is.
+                prices[test] = (share * (over.worth or 0.0), over.total_stays)
     found = []
     shared: Dict[Any, Dict[str, Any]] = {}  # as in summary.py
     for one in graded:
         labs = [_priced(lab, prices) for lab in one.labs]
         labs = [{**lab, "tests": [shared.setdefault(
-            (scoring.outcome_of(test), test["score"]), test)
+            (scoring.outcome_of(test), test["score"], test.get("unpaid")), test)
             for test in lab["tests"]]} for lab in labs]
         found.append(dataclasses.replace(one, result={
             **one.result, "labs": labs,
