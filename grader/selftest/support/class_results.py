@@ -13,9 +13,9 @@ import unittest
 from unittest import mock
 
 from classroom import cli
-from classroom.marks import deadlines
+from classroom.marks import deadlines, marks
 from classroom.reports import closing, standing
-from classroom.results import store
+from classroom.results import _meta, store
 
 
 def one_test(name, score, most, status=None, **more):
@@ -55,9 +55,15 @@ class Results(unittest.TestCase):
         self.folder = pathlib.Path(self._folder.name)
         self.now = datetime.datetime(2028, 1, 1, tzinfo=datetime.timezone.utc)
         for patch in (mock.patch.dict(os.environ, CONCLAVE_COURSE=""),
-                      mock.patch.object(deadlines, "now", lambda: self.now)):
+                      mock.patch.object(deadlines, "now", lambda: self.now),
+                      mock.patch.object(marks, "mark_all", self._mark_all)):
             patch.start()
             self.addCleanup(patch.stop)
+
+    def _mark_all(self, rows, *policy, mark_all=marks.mark_all):
+        for row in rows:
+            self.assertEqual(set(row.meta) - set(_meta.KEYS), set(), "keys missing in _meta.py")
+        return mark_all(rows, *policy)
 
     def tearDown(self):
         self._folder.cleanup()
