@@ -7,7 +7,7 @@ make a test count. docs/manual-points.md#overrides has the rule for instructors.
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Mapping, Sequence, Tuple
+from typing import Any, Dict, List, Mapping, Sequence
 
 from .overrides import Override
 
@@ -15,21 +15,17 @@ ROUNDING = 0.005  # Points have two decimals.
 Tests = Mapping[str, Mapping[str, Any]]  # a student's results, by name
 
 
-def in_order(overrides: Sequence[Override]) -> Tuple[List[Override], List[Override]]:
-    """One student's entries: those that apply first, and the changes that follow.
-    A change keeps its place if a later entry of its file sets all that it names."""
-    first, changes = [], []
-    for at, over in enumerate(overrides):
-        if not over.score.is_relative or any(
-                _replaces(later, over) for later in overrides[at + 1:]):
-            first.append(over)
-        else:
-            changes.append(over)
-    return first, changes
+def in_order(overrides: Sequence[Override]) -> List[Override]:
+    """One student's entries: those that set a score, and then the changes.
+    A change is left out if a later entry of its file sets all that it names."""
+    changes = [over for at, over in enumerate(overrides) if over.score.is_relative
+               and not any(_replaces(later, over) for later in overrides[at + 1:])]
+    return [over for over in overrides if not over.score.is_relative] + changes
 
 
 def _replaces(later: Override, over: Override) -> bool:
-    if later.score.is_relative or (later.file, later.what) != (over.file, over.what):
+    is_set = not later.score.is_relative and later.worth is None
+    if not is_set or (later.file, later.what) != (over.file, over.what):
         return False
     return set(over.tests or [over.name]) <= set(later.tests or [later.name])
 

@@ -60,15 +60,19 @@ class Score:
     is_excused: bool = False
     is_held: bool = False   # It is relative, so it conflicts with no total.
 
-    def of(self, before: float, most: float) -> float:
-        """The points then. Only a column of deductions goes below 0."""
+    def of(self, before: float, most: float, least: float = 0.0) -> float:
+        """The points then. A change takes none below `least`."""
         if self.is_full:
             return most
         if not self.is_relative:
             return self.points
-        by = abs(before) * self.points / 100 if self.is_share else self.points
-        after = round(before + by, 2) if by else before
-        return after if before < 0 else max(0.0, after)
+        if not self.points:
+            return before
+        if self.is_share:
+            after = round(before + abs(before) * self.points / 100, 2)
+        else:  # Rescaled tests have more decimals, which rounding would change.
+            after = round(before + round(self.points, 2), 9)
+        return max(min(least, before), after)
 
 
 @dataclass(frozen=True)
