@@ -50,7 +50,8 @@ class Terms(InstantClass):
             "running extensions", "held grades", "limited slip days",
             "slip days decide", "first times", "corrected times",
             "too late for a team", "absent partners", "withheld comments",
-            "shared undeclared points"})
+            "shared undeclared points", "safety deductions", "released steps",
+            "selected attempts", "partners by override"})
         with self.subTest("the tables of kit 1.19"):
             self.older_tables.compare()
 

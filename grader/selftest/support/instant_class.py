@@ -41,17 +41,20 @@ class InstantClass(Results):
             patch.start()
             self.addCleanup(patch.stop)
 
+    def result_of(self, lab, text, results):
+        return one_lab(lab, [one_test(f"{lab}/a", int(text.split()[0]), 10)])
+
     def _grade_all(self, options, chosen, entries, bench):
         for entry in entries:
             text = (history.files_of(options.out, entry.student,
                                      entry.attempt.id) / "a.c"
                     if entry.attempt else entry.paths[0]).read_bytes()
-            score, work = int(text.split()[0]), hashlib.sha1(text).hexdigest()
+            work = hashlib.sha1(text).hexdigest()
+            labs = [self.result_of(lab, text, options.out) for lab in bench.labs]
             students, facts = options.out / "students", bench.facts(entry)
             shutil.rmtree(students / entry.student, True)
-            self.put(facts.pop("student"), [
-                one_lab(lab, [one_test(f"{lab}/a", score, 10)])
-                for lab in bench.labs], students, **facts, score=score,
+            self.put(
+                facts.pop("student"), labs, students, **facts, score=labs[0]["score"],
                 sha256=work, work=work, content=work, options=chosen.told(),
                 kit=bench.version, grader=bench.kit)
             (students / entry.student / "submission/a.c").write_bytes(text)

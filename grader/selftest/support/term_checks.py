@@ -39,8 +39,8 @@ class Checks:
                 counted(facts, name) != counted(self.facts, name):
             return  # The work that counts now may be worse, or use slip days.
         for key, old in before.items():
-            if action in ("submit", "regrade", "extend", "override", "excuse"
-                          ) and key[1] != student and not (
+            if action in ("submit", "regrade", "extend", "override", "excuse",
+                          "decide_tests") and key[1] != student and not (
                     key[1] in teamed and student in teamed):
                 test.assertEqual(after[key], old)
             if isinstance(old, tuple) and isinstance(after[key], tuple) and (
@@ -72,11 +72,16 @@ class Checks:
             test.assertEqual(
                 (row["final"], row["out of"] if is_number else row["status"]),
                 (final, str(grade[1]) if is_number else grade), (name, row))
+            if is_number:
+                test.assertEqual(row["status"] == "no submission", model.is_missing(
+                    self.facts, self.facts.labs[name], student), row)
+                self.counts["released steps"] += "new work" in row["steps"]
             test.assertEqual(row["id"], str(NAMES.index(student) + 41))
             total = f"{final} of {grade[1]} points" if is_number else \
                 "not graded yet" if grade == PENDING else grade
             folder = results / "students" / row["student"]
             text = (folder / "for-student/grade.txt").read_text()
+            self.counts["safety deductions"] += "Safety" in text
             test.assertTrue(text.splitlines()[0].endswith(f": {total}"), text)
             test.assertEqual(store.read_json(folder / "grade.json").get(
                 "final"), grade[0] if is_number else None)

@@ -16,10 +16,12 @@ import shutil
 
 import term_model as model
 import term_tables
+import term_tests
 from term_checks import Checks
-from term_model import EXCUSED, HELD, NAMES, PENDING, Work
+from term_model import CLASS, EXCUSED, HELD, NAMES, PENDING, Work
 
-LABS = ("rpc", "election", "replication")
+LABS = ("rpc", "election", "later")  # The last is lab 2's second deadline.
+TITLES = {"rpc": "rpc", "election": "election.a", "later": "election.b"}
 POINTS = tuple(model.TABLES)
 OVERRIDES = ("a/decided.json", "b/decided.json", "week3.json")
 OWN_LATE = {"grace_minutes": (150,), "percent_a_day": (0, 50),
@@ -36,6 +38,20 @@ def keys(values):
     return "".join(f"{key} = {value}\n" for key, value in values.items())
 
 
+def entry_of(name, kind, value):
+    """A decision of the model, as the instructor writes it."""
+    lab = TITLES[name].partition(".")[0]
+    if kind in term_tests.ENTRIES:
+        key, what, score = value
+        return {key: what, "score": score}
+    if kind == "worth":
+        return value
+    if kind == "waiver":
+        return {"lab": lab, "safety": "waived"}
+    change = f"{value:+}" if kind in ("bonus", "curve") else value
+    return {"lab": lab, "score": change} if kind in ("lab", "bonus") else {"total": change}
+
+
 class Term(Checks):
     """One generated term in the current directory of a Results test."""
 
@@ -44,7 +60,7 @@ class Term(Checks):
         self.rng = rng = random.Random(seed)
         self.facts = model.Facts(
             list(NAMES[:rng.randint(2, 4)]),
-            {name: model.Lab() for name in LABS[:rng.choice((2, 2, 3))]},
+            {name: model.Lab(is_later=name == "later") for name in LABS[:rng.choice((2, 3))]},
             {"percent_a_day": rng.choice((10, 25)),
              "most_percent": rng.choice((50, 100)),
              "free_days": rng.randint(0, 3),
@@ -54,6 +70,12 @@ class Term(Checks):
                 lab.late[key] = rng.choice(OWN_LATE[key])
         if rng.random() < 0.3:
             self.facts.late["most_free_days"] = 1
+        if seed % 6 == 3:  # Only the later labs set a penalty.
+            for lab in list(self.facts.labs.values())[1:]:
+                lab.late.setdefault("percent_a_day", self.facts.late["percent_a_day"])
+            del self.facts.late["percent_a_day"]
+        test.result_of = lambda lab, text, results: term_tests.results(
+            lab, *map(int, text.split()), results.name == "later-results")
         self.is_strict = seed % 3 == 1
         if self.is_strict:  # Late work soon earns nothing without slip days.
             self.facts.late.update(percent_a_day=rng.choice((50, 100, 100)),
@@ -95,7 +117,8 @@ class Term(Checks):
                 self.drop, self.relocate, self.submit_after_closing,
                 self.submit_again, self.submit_again, self.submit_copy,
                 self.correct_time, self.pair_for_lab, self.enter_points,
-                self.shuffle_rows))
+                self.shuffle_rows, self.decide_tests, self.decide_tests,
+                self.decide_for_all))
             self.log.append(f"{action.__name__} {name} {student}")
             before = copy.deepcopy(facts)
             action(name, student)
@@ -107,6 +130,9 @@ class Term(Checks):
             if student not in facts.labs[name].work and rng.random() < 0.5:
                 self.log.append(f"extend {name} {student}")
                 self.extend(name, student)
+        for name, lab in facts.labs.items():
+            rng.choice((self.select_attempt, self.regrade_new_work if lab.is_later
+                        else self.name_partner))(name)
         for name in rng.sample(list(facts.labs), len(facts.labs)):
             self.report(name)
         rng.choice((self.repeat, self.conflict, self.term, self.term))(
@@ -197,6 +223,46 @@ class Term(Checks):
                 student not in lab.canvas_ex:
             lab.overrides[student, kind] = value, rng.choice(OVERRIDES)
 
+    def decide_tests(self, name, student):
+        """Several entries, in any order and in any files."""
+        rng, kinds = self.rng, {**term_tests.ENTRIES, "waiver": ["waived"]}
+        for kind in rng.sample(list(kinds), rng.randint(1, 3)):
+            self.facts.labs[name].overrides[student, kind] = \
+                rng.choice(kinds[kind]), rng.choice(OVERRIDES)
+
+    def decide_for_all(self, name, _):
+        kind, values = self.rng.choice((("worth", term_tests.WORTHS), ("curve", (1, -1))))
+        self.facts.labs[name].overrides[CLASS, kind] = \
+            self.rng.choice(values), self.rng.choice(OVERRIDES)
+
+    def regrade_new_work(self, name):
+        lab = self.facts.labs[name]
+        for student in lab.work:
+            lab.overrides[student, "part B"] = term_tests.ENTRIES["part B"][0], OVERRIDES[0]
+
+    def select_attempt(self, name):
+        """A student submits again, and the staff selects the first attempt."""
+        lab = self.facts.labs[name]
+        for student, first in lab.work.items():
+            if student not in self.facts.dropped and set(lab.graded.get(student, ())) <= {first} \
+                    and len(model.team_of(self.facts, lab, student)) == 1:
+                self.report(name)
+                self.submit(name, student, first.hours + 3)
+                self.report(name)
+                lab.selected[student] = first
+                self.counts["selected attempts"] += 1
+                return
+
+    def name_partner(self, name):
+        """An override gives a student without an upload a partner's results."""
+        lab = self.facts.labs[name]
+        enrolled = [who for who in self.facts.students if who not in self.facts.dropped]
+        absent = [who for who in enrolled if who not in lab.work]
+        if 0 < len(absent) < len(enrolled):
+            lab.team = absent[0], next(who for who in enrolled if who in lab.work)
+            lab.is_team_by_override = True
+            self.counts["partners by override"] += 1
+
     def excuse(self, name, student):
         """Nobody can enter EX by hand in a cell to which we posted EX."""
         lab = self.facts.labs[name]
@@ -251,13 +317,19 @@ class Term(Checks):
             found["more.json"] = "--late", {"extensions": until("more.json")}
         for file, rows in lab.points.items():
             found[file] = "--manual", term_tables.text(file, rows, self.order)
-        for (who, kind), (value, file) in sorted(
-                lab.overrides.items(), key=lambda one: one[0][1] == "bonus"):
-            entry = {"total": value} if kind in ("total", HELD) else {
-                "lab": name, "score": f"{value:+}" if kind == "bonus"
-                else value}
+        # A later entry that sets a score would replace a change of it.
+        changes = [key for key, (value, _) in lab.overrides.items()
+                   if key[1] in ("bonus", "curve") or key[1] == "style" and value[1] != "A"]
+        entries = [(file, who, entry_of(name, kind, value)) for (who, kind), (value, file)
+                   in sorted(lab.overrides.items(), key=lambda one: one[0] in changes)]
+        for who, work in lab.selected.items():
+            entries.append((OVERRIDES[0], who, {"attempt": time(name, work.hours)}))
+        if lab.is_team_by_override:
+            entries.append((OVERRIDES[0], lab.team[0], {"with": lab.team[1]}))
+        for file, who, entry in entries:
+            is_personal = who != CLASS and not entry.keys() & {"attempt", "with"}
             found.setdefault(file, ("--overrides", []))[1].append(
-                {"student": who, "reason": "Agreed", **entry})
+                {"student": who, "reason": "Agreed" if is_personal else "Decided", **entry})
         return found, until("course")
 
     def write_course(self, extensions):
@@ -271,8 +343,9 @@ class Term(Checks):
             "secret = secret\nquestion_points = 0",
             f"partners = {', '.join(facts.team)}\n[late]",
             keys(facts.late),
-            *(f"[lab {name}]\ndue = {time(name, 0)}\n{keys(lab.late)}"
-              + ("" if lab.team is None
+            *(f"[lab {TITLES[name]}]\ndue = {time(name, 0)}\n{keys(lab.late)}"
+              + f"results = {name}-results\n"
+              + ("" if lab.team is None else "partners =\n" if lab.is_team_by_override
                  else f"partners = {', '.join(lab.team)}\n")
               + "extensions =" + "".join(f"\n  {who}: {when}" for who, when
                                          in extensions[name].items())
@@ -313,7 +386,7 @@ class Term(Checks):
                 lab.graded.setdefault(student, []).insert(0, work)
             else:
                 self.counts["earlier attempts"] += 1
-        return download, "--lab", name, "--out", results
+        return download, "--lab", TITLES[name], "--out", results
 
     def upload(self, download, name, student, score, hours, files):
         number = re.sub(r"\D", "", time(name, hours))

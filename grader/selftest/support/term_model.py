@@ -10,23 +10,26 @@ from itertools import takewhile
 from types import SimpleNamespace
 from typing import NamedTuple
 
+import term_tests
+
 PENDING, EXCUSED, HELD = "pending", "excused", "held"
 NAMES = ("ann", "bob", "cem", "dee")
-TESTS, MISSING = 10, "Missing"
+TESTS, MISSING, CLASS = 10, "Missing", "*"
 PERSONAL, TEAM, UNDECLARED = "personal", "team", "undeclared"
 # The columns of manual points with their maxima, and the tables that have them
 MANUAL = {"Questions": (20, UNDECLARED), "Interview": (10, PERSONAL),
           "Design": (10, TEAM), "Oral": (10, PERSONAL), "Style": (10, TEAM),
-          "1: Quiz": (10, UNDECLARED)}
+          "1: Quiz": (10, UNDECLARED), "Extra": (0, PERSONAL)}
 TABLES = {"a/q.csv": ["Questions"], "b/q.csv": ["Questions"],
           "interview.csv": ["Interview"], "mixed.csv": ["Design", "Oral"],
-          "style.csv": ["Style"], "gradescope.csv": ["1: Quiz"]}
+          "style.csv": ["Style"], "gradescope.csv": ["1: Quiz"],
+          "extra.csv": ["Extra"]}
 
 
 class Work(NamedTuple):
     """One upload."""
 
-    score: int = 0
+    score: int = 0    # its quality; see term_tests.py
     hours: float = 0  # after the deadline
     files: int = 0    # equal for identical files
 
@@ -42,6 +45,9 @@ class Lab:
     now: float = math.inf  # hours after the deadline
     late: dict = field(default_factory=dict)  # the section's own late keys
     team: tuple = None  # in place of the course's
+    is_team_by_override: bool = False  # and not by the course file
+    selected: dict = field(default_factory=dict)  # student: Work, by an override
+    is_later: bool = False  # It is the second deadline of the lab before it.
 
 
 @dataclass
@@ -54,7 +60,7 @@ class Facts:
 
 
 def policy_of(facts, lab):
-    return SimpleNamespace(**{"grace_minutes": 0, "most_free_days": math.inf,
+    return SimpleNamespace(**{"grace_minutes": 0, "most_free_days": math.inf, "percent_a_day": 0,
                               **facts.late, **lab.late})
 
 
@@ -109,6 +115,8 @@ def own_attempt(facts, lab, student):
     def earners(work):
         return _earners(facts, lab, student, work)
 
+    if student in lab.selected:
+        return lab.selected[student]
     last = lab.work[student]
     return max((work for work in lab.graded.get(student, ())
                 if earners(work) > earners(last)),
@@ -171,31 +179,55 @@ def comments_of(facts, lab, student):
     return found
 
 
+def decisions(lab, student):
+    return {kind: value for (who, kind), (value, _) in lab.overrides.items() if who == student}
+
+
+def _has_points(facts, lab, student):
+    """Whether the staff gave points for work, and not only a bonus."""
+    own = decisions(lab, student)
+    return bool(own.keys() & {"lab", "regrade", "part B"}) or any(
+        points_of(facts, lab, student, column)[0]
+        for column in columns_of(lab) if MANUAL[column][0])
+
+
+def is_missing(facts, lab, student):
+    author, _ = attempt_of(facts, lab, student)
+    grade, _ = _grade(facts, lab, student)
+    return author is None and not _has_points(facts, lab, student) and grade[0] == 0
+
+
 def _grade(facts, lab, student):
     """The grade, and the slip days that it uses."""
-    author, (score, hours, _) = attempt_of(facts, lab, student)
-    own = {kind: value for (who, kind), (value, _) in lab.overrides.items()
-           if who == student}
+    author, work = attempt_of(facts, lab, student)
+    own, for_all = decisions(lab, student), decisions(lab, CLASS)
     if own.get("total") == EXCUSED or student in lab.canvas_ex:
         return EXCUSED, 0
-    earned, most, is_pending, personal = score, TESTS, False, 0
+    maxima = term_tests.maxima(for_all.get("worth", {}))
+    graded, priced, score = (
+        term_tests.points(author and work, lab.is_later, most, decided)
+        for most, decided in ((term_tests.POINTS, {}), (maxima, {}), (maxima, own)))
+    earned = max(0, own.get("lab", score) + own.get("bonus", 0))
+    most, is_pending, personal = sum(maxima.values()), False, 0
     for column in columns_of(lab):
         points, _ = points_of(facts, lab, student, column)
-        is_pending |= points is None and author is not None
+        is_pending |= points is None and author is not None and MANUAL[column][0] > 0
         earned, most = earned + (points or 0), most + MANUAL[column][0]
         personal += (points or 0) if MANUAL[column][1] == PERSONAL else 0
-    earned += max(0, own.get("lab", score) + own.get("bonus", 0)) - score
+    earned = max(0, earned)
     extension, _ = lab.extensions.get(student, (0, ""))
     policy = policy_of(facts, lab)
-    is_pending |= not score and lab.now <= 24 * extension
-    percent, free = penalty(facts, lab, student, hours)
-    if not (score or earned) or not policy.percent_a_day \
-            or penalty(facts, lab, student, hours, False)[0] == 100:
+    is_pending |= not graded and lab.now <= 24 * extension
+    percent, free = penalty(facts, lab, student, work.hours)
+    has_points = _has_points(facts, lab, student)
+    if not (priced or has_points) or not policy.percent_a_day \
+            or penalty(facts, lab, student, work.hours, False)[0] == 100:
         free = 0
+    curve = for_all.get("curve", 0) if author or has_points or "total" in own else 0
     if "total" in own:
-        return (own["total"], most), free
-    final = max(round(earned * (100 - percent) / 100, 2), personal)
-    return PENDING if is_pending else (final, most), free
+        return (own["total"] + curve, most), free
+    final = max(earned - round(earned * percent / 100 + 1e-9, 2), min(earned, personal))
+    return PENDING if is_pending else (max(0, round(final + curve, 2)), most), free
 
 
 def term_percent(facts, found, student):

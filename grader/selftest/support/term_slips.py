@@ -10,7 +10,7 @@ import re
 import shutil
 
 import term_model as model
-from term_generator import Term
+from term_generator import TITLES, Term, time
 
 LISTED = re.compile(r"  (\w+)(?: \(\w+\))?: (.+?) -> (.+?); (.+)")
 HEADING = re.compile(r"(?:.*/)?(\w+)-results: \d+ new, \d+ changed since .*")
@@ -43,6 +43,7 @@ class SlipperyTerm(Term):
         self.commands, self.counted = [], set()
         self.marks, self.accepted, self.named = {}, {}, {}
         self.is_slipping, self.slips = False, 0
+        self.mistypes_deadline = seed % 5 == 0
 
     def run(self):
         super().run()
@@ -52,6 +53,8 @@ class SlipperyTerm(Term):
         if rng.random() < 0.4:
             self.accept(name)
         self.is_slipping, self.named = True, {}
+        if self.mistypes_deadline:
+            self.mistype_deadline(name)
         for _ in range(rng.randint(1, 4)):
             self.slips += 1
             slip = rng.choice((
@@ -158,6 +161,13 @@ class SlipperyTerm(Term):
             self.log.append(text)
             path.write_text(text)
 
+    def mistype_deadline(self, name):
+        self.slips += 1
+        path = self.top / "course.ini"
+        path.write_text(path.read_text().replace(f"due = {time(name, 0)}",
+                                                 f"due = {time(name, -72)}"))
+        self.post(name)
+
     def move_results(self, name):
         """Another lab is reported while this lab's results are elsewhere."""
         shutil.move(f"{name}-results", f"{name}/away")
@@ -187,10 +197,10 @@ class SlipperyTerm(Term):
         """Last week's download. It is refused if it has a platform's ids."""
         other = self.other_lab(name)
         download = [words[0]
-                    for words in self.commands if words[2:3] == (other,)][-1]
+                    for words in self.commands if words[2:3] == (TITLES[other],)][-1]
         is_known = self.is_from_canvas and \
             pathlib.Path("course.ini").read_text() == self.texts["course.ini"]
-        self.checked(download, "--lab", name, "--out", f"{name}-results",
+        self.checked(download, "--lab", TITLES[name], "--out", f"{name}-results",
                      statuses=[2] if is_known else [0, 1, 2])
 
     def wrong_times(self, name):
@@ -204,7 +214,7 @@ class SlipperyTerm(Term):
         student = self.rng.choice(sorted(lab.work))
         for who, work in {**lab.work, student: model.Work(9, 60)}.items():
             self.upload(download, name, who, *work)
-        self.command(download, "--lab", name, "--out", f"{name}-results")
+        self.command(download, "--lab", TITLES[name], "--out", f"{name}-results")
         after = self.marks[name].get(student, {})
         if self.is_from_canvas and self.slips == 1 and \
                 (student, "total") not in lab.overrides:
@@ -288,7 +298,9 @@ class SlipperyTerm(Term):
         if not (old["final"] and new["final"]):
             return
         for column, name in CAUSES.items():
-            if old.get(column, "0") != new.get(column, "0"):
+            # A test's new worth changes the tests' points, and is a decision.
+            if old.get(column, "0") != new.get(column, "0") and \
+                    not (name == "tests" and " worth " in cause):
                 test.assertIn(f"{name}: ", cause)
         if old["steps"].count("Agreed") != new["steps"].count("Agreed"):
             test.assertIn("decisions: ", cause)

@@ -15,6 +15,8 @@ def fill(rng, tables, file, students):
     taken = {who for other, rows in tables.items() for who in rows
              if other != file and model.TABLES[other] == model.TABLES[file]}
     values = (0, 5, 10, *[model.MISSING] * 2 * (file == EXPORT))
+    if file == "extra.csv":
+        values = -1, 0, 2
     tables[file] = {
         who: {column: rng.choice(values) for column in model.TABLES[file]
               if rng.random() < 0.7}
