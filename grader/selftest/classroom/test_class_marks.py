@@ -40,6 +40,25 @@ class Marks(Results):
             self.write("late.json", data)
             self.assertEqual(self.finals()["ada"], final, submitted)
 
+    def test_only_a_lab_with_a_penalty_uses_free_days(self):
+        for keys, used in (({}, 0), ({"percent_a_day": 10, "most_percent": 0}, 0),
+                           ({"percent_a_day": 10}, 1)):
+            self.write("late.json", {"due": "2026-10-01T10:00:00Z", "times": "files",
+                                     "free_days": 2, **keys})
+            self.assertEqual(self.marks()["ada"].free_days, used, keys)
+
+    def test_a_tables_extension_needs_no_late_policy(self):
+        self.report("--roster", self.write(
+            "r.csv", "id,extension\nada,\nbob,\neve,\nfay,2028-01-05\ngus,2027-12-05\n"))
+        self.assertEqual(self.finals(), {"ada": 10, "bob": 4, "eve": 0, "gus": 0})
+
+    def test_a_table_may_have_the_ids_of_canvas(self):
+        self.write("late.json", {"due": "2026-10-01T10:00:00Z", "percent_a_day": 10})
+        self.report("--column", "Lab", "--canvas", self.write(
+            "export.csv", "Student,ID,SIS Login ID,Section,Lab (1)\nAda Alder,77,ada,A,\n"))
+        self.report("--roster", self.write("times.csv", "id,submitted\n77,2026-10-02T09:00Z\n"))
+        self.assertEqual(self.finals(), {"ada": 9, "bob": 4, "eve": 0})
+
     def test_extensions_and_times_of_files(self):
         self.write("late.json", {
             "due": "2026-10-01T10:00:00Z", "percent_a_day": 10,

@@ -49,6 +49,15 @@ class History(Class):
             self.assertRegex(said, "cem also .* of bob counts .* the later")
         self.assertIn("the upload of bob", self.grade_text("ann"))
 
+    def test_an_attempt_without_a_time_follows_those_before_the_deadline(self):
+        self.team("")
+        self.upload(ann=(1, 4), bob=(1, 1))
+        self.code("d/ann/1-rpc/a.c", 6)
+        self.write("t.csv", "id,submitted\nann,\nbob,2026-10-01 9:00\n")
+        self.do("d --lab rpc --roster t.csv", None)
+        self.upload(ann=(9, 10), bob=(1, 1))
+        self.assertEqual(self.finals(), ["6", "1"])
+
     def test_an_extension_for_one_partner_is_not_enough(self):
         self.team(more="extensions = ann: 2026-10-09")
         self.assertIn("too late only for bob",

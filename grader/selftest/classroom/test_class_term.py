@@ -57,6 +57,15 @@ class Term(Results):
             self.close()
         self.assertIn("(0 of 3 left), -25 %", self.marks()["Li_Wu-9"].steps[0])
 
+    def test_a_lab_counts_for_the_term_unless_the_student_is_excused(self):
+        for entry, totals in (
+                ({"student": "bob", "total": "excused"}, ["100", "EX", "0"]),
+                ({"student": "*", "test": "*", "worth": 0}, ["0", "0", "0"])):
+            self.write("overrides.json", [{**entry, "reason": "x"}])
+            self.command("--term", self.folder, "--out", self.folder / "term.csv")
+            rows = self.table("term.csv", "name")
+            self.assertEqual([rows[name]["total, %"] for name in ("ada", "bob", "eve")], totals)
+
     def test_the_platforms_time_counts_and_its_mark_is_told(self):
         self.put("fay", [one_lab("rpc", [one_test("rpc/a", 4, 4)])],
                  when="2026-10-01T14:30:00")
