@@ -70,7 +70,7 @@ class Score:
             return before
         if self.is_share:
             after = round(before + abs(before) * self.points / 100, 2)
-        else:  # Rescaled tests have more decimals, which rounding would change.
+        else:  # Rescaled tests have more decimals, which must stay.
             after = round(before + round(self.points, 2), 9)
         return max(min(least, before), after)
 
@@ -341,15 +341,15 @@ def priced(graded: Sequence[Graded], overrides: Sequence[Override]
         whole = sum(most[test] for test in over.tests)
         for test in over.tests:
             share = most[test] / whole if whole else 1 / len(over.tests)
-            if share or not over.worth:  # A test without points stays as it is.
+            if share or not over.worth:  # One without points stays.
                 prices[test] = (share * (over.worth or 0.0), over.total_stays)
     found = []
     shared: Dict[Any, Dict[str, Any]] = {}  # as in summary.py
     for one in graded:
         labs = [_priced(lab, prices) for lab in one.labs]
         labs = [{**lab, "tests": [shared.setdefault(
-            (scoring.outcome_of(test), test["score"], test.get("unpaid")), test)
-            for test in lab["tests"]]} for lab in labs]
+            (scoring.outcome_of(test), test["score"], test.get("unpaid")),
+            test) for test in lab["tests"]]} for lab in labs]
         found.append(dataclasses.replace(one, result={
             **one.result, "labs": labs,
             "score": sum(lab["score"] for lab in labs),

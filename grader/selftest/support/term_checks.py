@@ -73,8 +73,10 @@ class Checks:
                 (row["final"], row["out of"] if is_number else row["status"]),
                 (final, str(grade[1]) if is_number else grade), (name, row))
             if is_number:
-                test.assertEqual(row["status"] == "no submission", model.is_missing(
-                    self.facts, self.facts.labs[name], student), row)
+                test.assertEqual(
+                    row["status"] == "no submission",
+                    model.is_missing(self.facts, self.facts.labs[name],
+                                     student), row)
                 self.counts["released steps"] += "new work" in row["steps"]
             test.assertEqual(row["id"], str(NAMES.index(student) + 41))
             total = f"{final} of {grade[1]} points" if is_number else \

@@ -49,7 +49,9 @@ def entry_of(name, kind, value):
     if kind == "waiver":
         return {"lab": lab, "safety": "waived"}
     change = f"{value:+}" if kind in ("bonus", "curve") else value
-    return {"lab": lab, "score": change} if kind in ("lab", "bonus") else {"total": change}
+    if kind in ("lab", "bonus"):
+        return {"lab": lab, "score": change}
+    return {"total": change}
 
 
 class Term(Checks):
@@ -60,7 +62,8 @@ class Term(Checks):
         self.rng = rng = random.Random(seed)
         self.facts = model.Facts(
             list(NAMES[:rng.randint(2, 4)]),
-            {name: model.Lab(is_later=name == "later") for name in LABS[:rng.choice((2, 3))]},
+            {name: model.Lab(is_later=name == "later")
+             for name in LABS[:rng.choice((2, 3))]},
             {"percent_a_day": rng.choice((10, 25)),
              "most_percent": rng.choice((50, 100)),
              "free_days": rng.randint(0, 3),
@@ -72,7 +75,8 @@ class Term(Checks):
             self.facts.late["most_free_days"] = 1
         if seed % 6 == 3:  # Only the later labs set a penalty.
             for lab in list(self.facts.labs.values())[1:]:
-                lab.late.setdefault("percent_a_day", self.facts.late["percent_a_day"])
+                lab.late.setdefault("percent_a_day",
+                                    self.facts.late["percent_a_day"])
             del self.facts.late["percent_a_day"]
         test.result_of = lambda lab, text, results: term_tests.results(
             lab, *map(int, text.split()), results.name == "later-results")
@@ -131,8 +135,8 @@ class Term(Checks):
                 self.log.append(f"extend {name} {student}")
                 self.extend(name, student)
         for name, lab in facts.labs.items():
-            rng.choice((self.select_attempt, self.regrade_new_work if lab.is_later
-                        else self.name_partner))(name)
+            rng.choice((self.select_attempt, self.regrade_new_work
+                        if lab.is_later else self.name_partner))(name)
         for name in rng.sample(list(facts.labs), len(facts.labs)):
             self.report(name)
         rng.choice((self.repeat, self.conflict, self.term, self.term))(
@@ -231,20 +235,24 @@ class Term(Checks):
                 rng.choice(kinds[kind]), rng.choice(OVERRIDES)
 
     def decide_for_all(self, name, _):
-        kind, values = self.rng.choice((("worth", term_tests.WORTHS), ("curve", (1, -1))))
+        kind, values = self.rng.choice(
+            (("worth", term_tests.WORTHS), ("curve", (1, -1))))
         self.facts.labs[name].overrides[CLASS, kind] = \
             self.rng.choice(values), self.rng.choice(OVERRIDES)
 
     def regrade_new_work(self, name):
         lab = self.facts.labs[name]
         for student in lab.work:
-            lab.overrides[student, "part B"] = term_tests.ENTRIES["part B"][0], OVERRIDES[0]
+            lab.overrides[
+                student,
+                "part B"] = term_tests.ENTRIES["part B"][0], OVERRIDES[0]
 
     def select_attempt(self, name):
         """A student submits again, and the staff selects the first attempt."""
         lab = self.facts.labs[name]
         for student, first in lab.work.items():
-            if student not in self.facts.dropped and set(lab.graded.get(student, ())) <= {first} \
+            if student not in self.facts.dropped \
+                    and set(lab.graded.get(student, ())) <= {first} \
                     and len(model.team_of(self.facts, lab, student)) == 1:
                 self.report(name)
                 self.submit(name, student, first.hours + 3)
@@ -254,12 +262,15 @@ class Term(Checks):
                 return
 
     def name_partner(self, name):
-        """An override gives a student without an upload a partner's results."""
+        """An override gives an absent student a partner's results."""
         lab = self.facts.labs[name]
-        enrolled = [who for who in self.facts.students if who not in self.facts.dropped]
+        enrolled = [
+            who for who in self.facts.students
+            if who not in self.facts.dropped]
         absent = [who for who in enrolled if who not in lab.work]
         if 0 < len(absent) < len(enrolled):
-            lab.team = absent[0], next(who for who in enrolled if who in lab.work)
+            lab.team = absent[0], next(who for who in enrolled
+                                       if who in lab.work)
             lab.is_team_by_override = True
             self.counts["partners by override"] += 1
 
@@ -318,18 +329,26 @@ class Term(Checks):
         for file, rows in lab.points.items():
             found[file] = "--manual", term_tables.text(file, rows, self.order)
         # A later entry that sets a score would replace a change of it.
-        changes = [key for key, (value, _) in lab.overrides.items()
-                   if key[1] in ("bonus", "curve") or key[1] == "style" and value[1] != "A"]
-        entries = [(file, who, entry_of(name, kind, value)) for (who, kind), (value, file)
-                   in sorted(lab.overrides.items(), key=lambda one: one[0] in changes)]
+        changes = [
+            key for key, (value, _) in lab.overrides.items()
+            if key[1] in ("bonus",
+                          "curve") or key[1] == "style" and value[1] != "A"]
+        entries = [
+            (file, who, entry_of(name, kind, value))
+            for (who, kind), (value, file) in sorted(
+                lab.overrides.items(), key=lambda one: one[0] in changes)]
         for who, work in lab.selected.items():
-            entries.append((OVERRIDES[0], who, {"attempt": time(name, work.hours)}))
+            entries.append(
+                (OVERRIDES[0], who, {"attempt": time(name, work.hours)}))
         if lab.is_team_by_override:
             entries.append((OVERRIDES[0], lab.team[0], {"with": lab.team[1]}))
         for file, who, entry in entries:
-            is_personal = who != CLASS and not entry.keys() & {"attempt", "with"}
-            found.setdefault(file, ("--overrides", []))[1].append(
-                {"student": who, "reason": "Agreed" if is_personal else "Decided", **entry})
+            is_personal = who != CLASS and not entry.keys() & {
+                "attempt", "with"}
+            found.setdefault(file, ("--overrides", []))[1].append({
+                "student":
+                who, "reason":
+                "Agreed" if is_personal else "Decided", **entry})
         return found, until("course")
 
     def write_course(self, extensions):
@@ -345,7 +364,8 @@ class Term(Checks):
             keys(facts.late),
             *(f"[lab {TITLES[name]}]\ndue = {time(name, 0)}\n{keys(lab.late)}"
               + f"results = {name}-results\n"
-              + ("" if lab.team is None else "partners =\n" if lab.is_team_by_override
+              + ("" if lab.team is None
+                 else "partners =\n" if lab.is_team_by_override
                  else f"partners = {', '.join(lab.team)}\n")
               + "extensions =" + "".join(f"\n  {who}: {when}" for who, when
                                          in extensions[name].items())

@@ -46,7 +46,8 @@ class Lab:
     late: dict = field(default_factory=dict)  # the section's own late keys
     team: tuple = None  # in place of the course's
     is_team_by_override: bool = False  # and not by the course file
-    selected: dict = field(default_factory=dict)  # student: Work, by an override
+    selected: dict = field(
+        default_factory=dict)  # student: Work, by an override
     is_later: bool = False  # It is the second deadline of the lab before it.
 
 
@@ -60,8 +61,10 @@ class Facts:
 
 
 def policy_of(facts, lab):
-    return SimpleNamespace(**{"grace_minutes": 0, "most_free_days": math.inf, "percent_a_day": 0,
-                              **facts.late, **lab.late})
+    return SimpleNamespace(
+        **{
+            "grace_minutes": 0, "most_free_days": math.inf, "percent_a_day": 0,
+            **facts.late, **lab.late})
 
 
 def days_late(policy, hours, extension=0):
@@ -180,7 +183,9 @@ def comments_of(facts, lab, student):
 
 
 def decisions(lab, student):
-    return {kind: value for (who, kind), (value, _) in lab.overrides.items() if who == student}
+    return {
+        kind: value for (who, kind), (value, _) in lab.overrides.items()
+        if who == student}
 
 
 def _has_points(facts, lab, student):
@@ -194,7 +199,8 @@ def _has_points(facts, lab, student):
 def is_missing(facts, lab, student):
     author, _ = attempt_of(facts, lab, student)
     grade, _ = _grade(facts, lab, student)
-    return author is None and not _has_points(facts, lab, student) and grade[0] == 0
+    return author is None and not _has_points(facts, lab,
+                                              student) and grade[0] == 0
 
 
 def _grade(facts, lab, student):
@@ -204,14 +210,17 @@ def _grade(facts, lab, student):
     if own.get("total") == EXCUSED or student in lab.canvas_ex:
         return EXCUSED, 0
     maxima = term_tests.maxima(for_all.get("worth", {}))
-    graded, priced, score = (
-        term_tests.points(author and work, lab.is_later, most, decided)
-        for most, decided in ((term_tests.POINTS, {}), (maxima, {}), (maxima, own)))
+    graded, priced, score = (term_tests.points(author and work, lab.is_later,
+                                               most, decided)
+                             for most, decided in ((term_tests.POINTS, {}),
+                                                   (maxima, {}), (maxima,
+                                                                  own)))
     earned = max(0, own.get("lab", score) + own.get("bonus", 0))
     most, is_pending, personal = sum(maxima.values()), False, 0
     for column in columns_of(lab):
         points, _ = points_of(facts, lab, student, column)
-        is_pending |= points is None and author is not None and MANUAL[column][0] > 0
+        is_pending |= points is None and author is not None and MANUAL[column][
+            0] > 0
         earned, most = earned + (points or 0), most + MANUAL[column][0]
         personal += (points or 0) if MANUAL[column][1] == PERSONAL else 0
     earned = max(0, earned)
@@ -223,11 +232,14 @@ def _grade(facts, lab, student):
     if not (priced or has_points) or not policy.percent_a_day \
             or penalty(facts, lab, student, work.hours, False)[0] == 100:
         free = 0
-    curve = for_all.get("curve", 0) if author or has_points or "total" in own else 0
+    curve = for_all.get("curve",
+                        0) if author or has_points or "total" in own else 0
     if "total" in own:
         return (own["total"] + curve, most), free
-    final = max(earned - round(earned * percent / 100 + 1e-9, 2), min(earned, personal))
-    return PENDING if is_pending else (max(0, round(final + curve, 2)), most), free
+    final = max(earned - round(earned * percent / 100 + 1e-9, 2),
+                min(earned, personal))
+    return PENDING if is_pending else (max(0, round(final + curve, 2)),
+                                       most), free
 
 
 def term_percent(facts, found, student):

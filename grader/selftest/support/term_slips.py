@@ -196,11 +196,13 @@ class SlipperyTerm(Term):
     def wrong_download(self, name):
         """Last week's download. It is refused if it has a platform's ids."""
         other = self.other_lab(name)
-        download = [words[0]
-                    for words in self.commands if words[2:3] == (TITLES[other],)][-1]
+        download = [
+            words[0] for words in self.commands
+            if words[2:3] == (TITLES[other], )][-1]
         is_known = self.is_from_canvas and \
             pathlib.Path("course.ini").read_text() == self.texts["course.ini"]
-        self.checked(download, "--lab", TITLES[name], "--out", f"{name}-results",
+        self.checked(download, "--lab", TITLES[name], "--out",
+                     f"{name}-results",
                      statuses=[2] if is_known else [0, 1, 2])
 
     def wrong_times(self, name):
@@ -214,7 +216,8 @@ class SlipperyTerm(Term):
         student = self.rng.choice(sorted(lab.work))
         for who, work in {**lab.work, student: model.Work(9, 60)}.items():
             self.upload(download, name, who, *work)
-        self.command(download, "--lab", TITLES[name], "--out", f"{name}-results")
+        self.command(download, "--lab", TITLES[name], "--out",
+                     f"{name}-results")
         after = self.marks[name].get(student, {})
         if self.is_from_canvas and self.slips == 1 and \
                 (student, "total") not in lab.overrides:

@@ -18,12 +18,15 @@ FAILED = {0: [set(POINTS)], 3: [{"safe", "new", "last"}, {"safe", "last"}],
           8: [{"new"}, {"old", "last"}, {"a"}], 9: [{"last"}], 10: [set()]}
 # The entries of each kind. Those of one kind would contradict each other.
 ENTRIES = {
-    "regrade": [("test", "safe", "full"), ("test", "safe", 1)],
-    "part B": [("test", "new", "full"), ("part", "B", "full"), ("part", "B", 4)],
-    "style": [("part", "A", "-1"), ("part", "A", "+2"), ("part", "A", "-50 %"),
-              ("test", "safe", "+2"), ("test", "m*", "+1")]}
-WORTHS = [{"test": "last", "worth": 0}, {"test": "last", "worth": 3},
-          {"part": "A", "worth": 10}, {"part": "B", "worth": 0, "total_stays": True}]
+    "regrade": [("test", "safe", "full"),
+                ("test", "safe", 1)], "part B": [("test", "new", "full"),
+                                                 ("part", "B", "full"),
+                                                 ("part", "B", 4)], "style":
+    [("part", "A", "-1"), ("part", "A", "+2"), ("part", "A", "-50 %"),
+     ("test", "safe", "+2"), ("test", "m*", "+1")]}
+WORTHS = [{"test": "last", "worth": 0}, {"test": "last", "worth":
+                                         3}, {"part": "A", "worth": 10},
+          {"part": "B", "worth": 0, "total_stays": True}]
 
 
 def failed_in(quality, files, is_later):
@@ -36,12 +39,16 @@ def results(lab, quality, files, is_later):
     new_work = {"new_work": f"{lab}/new", "pays_for": f"{lab}/2"}
     for part, names in PARTS.items():
         for name in (name for name in names if is_later or POINTS[name]):
-            tests.append(one_test(
-                f"{lab}/{name}", 0, POINTS[name], "failed" if name in failed else "passed",
-                part=part, own=False, safety=name in SAFETY_TESTS, paid_earlier=name == "old",
-                violated="vote-once" if name == VIOLATES and name in failed else "",
-                **(new_work if is_later and name == "more" else {})))
-    return scoring.scored({"name": lab, "title": lab, "safety": {"percent": 15}}, tests)
+            tests.append(
+                one_test(
+                    f"{lab}/{name}", 0, POINTS[name],
+                    "failed" if name in failed else "passed", part=part,
+                    own=False, safety=name in SAFETY_TESTS,
+                    paid_earlier=name == "old", violated="vote-once"
+                    if name == VIOLATES and name in failed else "",
+                    **(new_work if is_later and name == "more" else {})))
+    return scoring.scored(
+        {"name": lab, "title": lab, "safety": {"percent": 15}}, tests)
 
 
 def maxima(worth):
@@ -54,7 +61,8 @@ def maxima(worth):
 
 def points(work, is_later, most, decided):
     """`work` is None without an upload. `decided` has an entry by kind."""
-    failed = failed_in(work.score, work.files, is_later) if work else set(POINTS)
+    failed = failed_in(work.score, work.files,
+                       is_later) if work else set(POINTS)
     score = {name: 0 if name in failed else most[name] for name in most}
     _, what, value = decided.get("part B", ("", "", ""))
     if what == "new" or value == "full" or what == "B" and value >= sum(
@@ -66,7 +74,8 @@ def points(work, is_later, most, decided):
         score["more"] = 0
     if what == "B":
         score.update(dict.fromkeys(PARTS["B"], 0))
-        score["new"] = sum(most[name] for name in PARTS["B"]) if value == "full" else value
+        score["new"] = sum(
+            most[name] for name in PARTS["B"]) if value == "full" else value
     if "regrade" in decided:
         _, _, value = decided["regrade"]
         score["safe"] = most["safe"] if value == "full" else value
