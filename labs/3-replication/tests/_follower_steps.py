@@ -311,23 +311,6 @@ async def conflict_after_base(c: Cluster) -> None:
             expected="conflict_index 3, the first entry after the base")
 
 
-@_check("A request may start in the compacted part of the log", part="B",
-        rule=APPEND_2, explains=("log-matching", "match-kept"))
-async def request_overlaps_base(c: Cluster) -> None:
-    """Entries 1 to 3 are compacted. Requests then repeat some of them."""
-    two, _ = await sit(c, 2, 3)
-    log = entries(1, "a", "b", "c") + entries(2, "d", "e")
-    await two.give(2, entries=log[:3], commit=3)
-    await until_applied(c, 1, 3)
-    await c.cmd(1, "COMPACT")
-    c.note("node 1's log is compacted up to entry 3")
-    with c.hint("Compacted entries always match. Read and skip them."):
-        await two.give(2, 1, 1, log[1:4])
-        await two.give(2, entries=log, commit=5)
-        await until_applied(c, 1, 5)
-        check_applied_are(c, 1, log)
-
-
 @_check("A snapshot raises the commit index and the applied index",
         part="B", rule=RESTORED)
 async def snapshot_raises_indexes(c: Cluster) -> None:

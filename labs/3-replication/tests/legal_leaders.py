@@ -8,7 +8,7 @@ from conclave import exploration
 
 @exploration("A follower keeps its promises to any legal leaders and "
              "candidates",
-             part="B", points=2, seeds=1200, nodes=5, plan="follower",
+             part="B", points=1, seeds=1200, nodes=5, plan="follower",
              needs=("stores_entries", "applies_committed"))
 def legal_leaders():
     """The test plays four nodes that may do anything that Raft allows. Their
