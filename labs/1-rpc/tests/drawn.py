@@ -12,7 +12,7 @@ from conclave import Cluster
 from conclave.common._difference import difference
 
 from .messages import Service
-from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin_all,
+from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin, begin_all,
                     cluster_test, failed, fields, linked, peer_test,
                     served, short)
 
@@ -83,7 +83,8 @@ async def exactly_once(c):
     """Four sessions on each of nodes 1 and 2 add numbers to node 3's counter
     while frames are lost, duplicated, delayed and reordered. Each add must be
     executed exactly once. Node 3 also calls itself, and the handler takes
-    longer than one attempt. That call must also be executed exactly once."""
+    longer than one attempt. That call must also be executed exactly once. So
+    must a call whose reply is lost, and whose next attempts are refused."""
     await linked(c, 1, 3)
     await linked(c, 2, 3)
     await c.link("*", "*", loss=0.12, dup=0.25, jitter_ms=3,
@@ -98,6 +99,30 @@ async def exactly_once(c):
                          "exactly once",
                 hint="Pass client and sequence on every link, including the "
                      "link to the node itself.")
+    await _refuse_after_execution(c)
+
+
+async def _refuse_after_execution(c: Cluster) -> None:
+    before = await c.cmd(3, "SERVICE.COUNTER")
+    await c.cut_one_way(3, 1)
+    order = await begin(c, 1, "RPC.CALL", 3, "add", 1, "ATTEMPT", 100,
+                        "TIMEOUT", LONG_MS, "SESSION", "refused")
+
+    async def is_executed() -> bool:
+        return await c.cmd(3, "SERVICE.COUNTER", quiet=True) != before
+
+    await c.until(is_executed, "node 3 executes the add")
+    await c.cmd(3, "INTERCEPT", "server-outer", "REFUSE")
+    await c.heal()
+    await c.sleep(700)  # longer than an attempt and the longest pause
+    await c.cmd(3, "INTERCEPT", "server-outer", "OFF")
+    await order.answer(40)
+    times = await c.cmd(3, "SERVICE.COUNTER") - before
+    c.check(times == 1, observed=f"the add was executed {times} times",
+            expected="an add is executed exactly once, although its reply is "
+                     "lost and a retry is refused",
+            hint="A refusal says nothing about earlier attempts. Keep the "
+                 "sequence for all attempts of a call.")
 
 
 @cluster_test("Updates execute at most once under random faults",
@@ -105,12 +130,12 @@ async def exactly_once(c):
               wraps_ms=400)
 async def drawn_faults(c):
     """Each seed chooses which faults occur and when: loss, duplication, delay,
-    reordering, split frames, one-way cuts, resets, pauses and a slow server.
-    Meanwhile, two nodes add to a third node's counter. One of the two nodes
-    has restarted, and also added to the counter before its restart. Some calls
-    time out, and their sessions continue. After the faults stop, every add
-    that returned OK must have been executed exactly once, and every other add
-    at most once."""
+    reordering, split frames, one-way cuts, resets, pauses, and a server that
+    is slow or refuses. Meanwhile, two nodes add to a third node's counter. One
+    of the two nodes has restarted, and also added to the counter before its
+    restart. Some calls time out, and their sessions continue. After the faults
+    stop, every add that returned OK must have been executed exactly once, and
+    every other add at most once."""
     await linked(c, 1, 3)
     await c.cmd(1, "RPC.CALL", 3, "add", 0, "SESSION", "earlier")
     await c.restart(1)
@@ -170,7 +195,18 @@ async def slow_server(c: Cluster) -> None:
     await c.cmd(3, "SERVICE.GATE", "OPEN")
 
 
-FAULTS = [bad_links, bad_links, one_way, broken_streams, sleeper, slow_server]
+async def refusing_server(c: Cluster) -> None:
+    """Node 3 executes adds too slowly, and then refuses their retries."""
+    await c.cmd(3, "SERVICE.GATE", "CLOSED")
+    await c.sleep(c.rng.randint(20, 100))
+    await c.cmd(3, "INTERCEPT", "server-outer", "REFUSE")
+    await c.sleep(c.rng.randint(100, 250))
+    await c.cmd(3, "SERVICE.GATE", "OPEN")
+    await c.cmd(3, "INTERCEPT", "server-outer", "OFF")
+
+
+FAULTS = [bad_links, bad_links, one_way, broken_streams, sleeper, slow_server,
+          refusing_server]
 
 
 class Clients:

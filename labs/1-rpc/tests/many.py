@@ -110,14 +110,15 @@ async def group_members(c):
 async def dead_members(c):
     """Node 4, the first member of a group of four, is killed. The other three
     must still reply. Then node 3 is killed too, so a quorum of three is
-    impossible but a quorum of two is possible."""
+    impossible but a quorum of two is possible. Each result holds garbage at
+    first."""
     for node in 2, 3, 4:
         await linked(c, 1, node)
     for node in 4, 1, 2, 3:
         await c.cmd(1, "GROUP.ADD", node)
     await c.kill(4)
     result = await c.cmd(1, "GROUP.ALL", "echo", "hi", "TIMEOUT",
-                         LONG_MS)
+                         LONG_MS, "FILL", 1)
     verdict, agreed, answers = result_of(c, result)
     living = {node: answers.get(node) for node in (1, 2, 3)}
     c.check(all(one == (b"OK", b"hi") for one in living.values()),
@@ -129,7 +130,7 @@ async def dead_members(c):
     await c.kill(3)
     for need, wanted in (3, b"NO"), (2, b"YES"):
         result = await c.cmd(1, "GROUP.QUORUM", need, "echo", "hi", "TIMEOUT",
-                             LONG_MS)
+                             LONG_MS, "FILL", 1)
         verdict, _, answers = result_of(c, result)
         c.check(verdict == wanted, observed=f"{verdict}: {answers}",
                 expected=f"verdict {wanted.decode()} when {need} of 4 members "
