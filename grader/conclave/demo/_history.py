@@ -7,13 +7,14 @@ import heapq
 import time
 from collections import deque
 from dataclasses import replace
-from typing import (Callable, Deque, Dict, Iterator, List, Optional, Sequence,
-                    Set, Tuple)
+from operator import attrgetter
+from typing import Callable, Deque, Dict, Iterator, List, Optional, Set, Tuple
 
 from ..picture._space_time import MOST_EVENTS, Event, SpaceTime
 from ..picture._tags import Tag
 from ..picture.messages import Message
 from ..reports.lanes import Link
+from ._transit import RUNNING, Draw, Lives, Transit
 from .client import Request
 from .lab import LabDemo
 from .sight import Sight
@@ -21,7 +22,9 @@ from .words import brief
 
 _TOGETHER_US = 60_000  # Equal requests to several nodes then share a box.
 _RETRY_US = 1_500_000  # A request that is lost again so soon is omitted.
+_KEPT_MESSAGES = 2000  # among which a lab's own diagram looks for its arrows
 _LINE_CHARACTERS = 14
+_TIME = attrgetter("time_us")
 _LIVES = {"kill": "crash", "end": "crash", "pause": "pause",
           "start": "restart", "resume": "resume"}
 
@@ -44,11 +47,14 @@ class History:
         self._on_error = on_error
         self._messages: Deque[_Labelled] = deque(maxlen=MOST_EVENTS)
         self._commands: Deque[_Command] = deque(maxlen=MOST_EVENTS)
-        self._lives: Deque[Event] = deque(maxlen=MOST_EVENTS)
+        self._all_messages: Deque[Message] = deque(maxlen=_KEPT_MESSAGES)
+        self._faults: Deque[Event] = deque(maxlen=MOST_EVENTS)
+        self._lives = Lives()
 
     def clear(self) -> None:
         self._since_us = self._sight.now_us()
-        self._lives.clear()
+        self._faults.clear()
+        self._all_messages.clear()
         self.clear_traffic()
 
     def clear_traffic(self) -> None:
@@ -75,6 +81,7 @@ class History:
 
     def take_message(self, message: Message, request: Message) -> None:
         message.frame.request = request.frame
+        self._all_messages.append(message)
         if not self._tag(request):
             return
         if len(self._messages) == MOST_EVENTS:  # A command goes with them.
@@ -91,43 +98,49 @@ class History:
             (self._sight.now_us() + margin_us, request, request.outcome))
 
     def take_life(self, node: int, kind: str) -> None:
-        is_running = kind in ("start", "resume")
+        now_us, is_running = self._sight.now_us(), kind in RUNNING
         tag = Tag(_LIVES[kind], "gray" if is_running else "red")
-        self._lives.append(
-            Event(node, self._sight.now_us(), tag, is_running=is_running))
+        self._lives.add(node, now_us, kind)
+        self._faults.append(Event(node, now_us, tag, is_running=is_running))
 
-    def diagram(self, own: Optional[SpaceTime],
+    def take_network(self, label: str) -> None:
+        tag = Tag(label, "gray" if label == "healed" else "red")
+        self._faults.append(Event(None, self._sight.now_us(), tag))
+
+    def _transit(self, message: Message, offset_us: int = 0) -> Transit:
+        transit = self._lives.transit(message, self._sight.now_us())
+        return transit._replace(sent_us=transit.sent_us + offset_us,
+                                ended_us=transit.ended_us + offset_us)
+
+    def diagram(self, draw_own: Optional[Draw],
                 is_busy: bool) -> Optional[SpaceTime]:
-        """The times of a lab's `own` events are the wall clock's."""
-        if own:
+        """The times of a lab's own events are the wall clock's."""
+        offset_us = 0
+        if draw_own:
             offset_us = int(time.time() * 1e6) - self._sight.now_us()
+            own = draw_own(self._all_messages,
+                           lambda message: self._transit(message, offset_us))
+            own = own._replace(events=[  # It may remember emptied nodes.
+                event for event in own.events
+                if event.time_us >= self._since_us + offset_us])
         elif not self._lab.diagram_label:
             return None
         elif is_busy:
-            return SpaceTime([], "Nothing is drawn under load.")
+            own = SpaceTime([], "Nothing is drawn under load.")
         else:
             events = [*self._message_events(), *self._command_events()]
-            events.sort(key=lambda event: event.time_us)
-            offset_us, own = 0, SpaceTime(
-                events, "Not drawn: calls to oneself, lost retries.")
+            events.sort(key=_TIME)
+            own = SpaceTime(events,
+                            "Not drawn: calls to oneself, lost retries.")
         faults = [replace(fault, time_us=fault.time_us + offset_us)
-                  for fault in self._faults()]
-        events = list(
-            heapq.merge(own.events, faults, key=lambda event: event.time_us))
-        _lose_at_crashed_nodes(events)
-        return SpaceTime(events[-MOST_EVENTS:], own.note)
-
-    def _faults(self) -> List[Event]:
-        faults, was_split = list(self._lives), False
-        for time_us, sides in self._sight.said("sides") or ():
-            label = " | ".join(" ".join(map(str, side)) for side in sides)
-            is_split = len(sides) > 1
-            if time_us >= self._since_us and (is_split or was_split):
-                tag = Tag(f"partition {label}", "red") if is_split \
-                    else Tag("healed", "gray")
-                faults.append(Event(None, time_us, tag))
-            was_split = is_split
-        return sorted(faults, key=lambda fault: fault.time_us)
+                  for fault in self._faults]
+        merged = heapq.merge(own.events, faults, key=_TIME)
+        events = list(merged)[-MOST_EVENTS:]
+        left_us = max(self._since_us,
+                      events[0].time_us - offset_us - 1 if events else 0)
+        stopped = [node for node in self._lives.changes
+                   if self._lives.since(node, left_us)[0][1] not in RUNNING]
+        return SpaceTime(events, own.note, stopped)
 
     def _command_events(self) -> List[Event]:
         events = []
@@ -147,48 +160,42 @@ class History:
         sends: Dict[int, Tuple[Optional[Event], Set[int]]] = {}
         arrivals: Dict[Tuple[int, int], Event] = {}  # of requests, by call
         for message, tag in self._without_lost_retries():
-            frame, (sender, receiver) = message.frame, message.link
-            send = Event(sender, frame.time_us, tag)
+            transit, (sender, receiver) = self._transit(message), message.link
+            send = Event(sender, transit.sent_us, tag)
             if message.is_request:
                 shared, receivers = sends.get(sender, (None, set()))
                 if shared and (shared.tag != tag or receiver in receivers):
                     shared = None
             else:
                 shared = arrivals.pop(message.call, None)
-            if shared and frame.time_us - shared.time_us < _TOGETHER_US:
+            if shared and send.time_us - shared.time_us < _TOGETHER_US:
                 send, shared.tag = shared, tag
             else:
                 events.append(send)
-            if frame.lost:
-                receipts = [Event(receiver, frame.time_us, None, send, "lost")]
-            else:
-                receipts = [
-                    Event(receiver, at_us, None, send)
-                    for at_us in frame.delivered_us]
-            events += receipts or [
-                Event(receiver, self._sight.now_us(), None, send, "flying")]
+            events.append(Event(
+                receiver, transit.ended_us, None, send, transit.fate,
+                frame=message.frame.n, detail=transit.detail))
             if message.is_request:
                 sends[sender] = send, {
                     receiver, *(receivers if send is shared else ())}
-                if frame.delivered_us:
-                    arrivals[message.call] = receipts[0]
+                if transit.fate == "delivered":
+                    arrivals[message.call] = events[-1]
         return events
 
     def _without_lost_retries(self) -> Iterator[_Labelled]:
-        lost_us: Dict[Tuple[Link, Optional[Tag]], int] = {}
+        """A retry repeats its request, with no new command at its sender."""
+        lost_us: Dict[Tuple[Link, str, str], int] = {}
+        starts = [(at_us, request.node)
+                  for at_us, request, outcome in self._commands if not outcome]
         for message, tag in self._messages:
-            earlier_us = lost_us.pop((message.link, tag), -_RETRY_US)
-            if message.is_request and message.frame.lost:
-                lost_us[message.link, tag] = message.frame.time_us
-                if message.frame.time_us - earlier_us < _RETRY_US:
-                    continue
+            frame = message.frame
+            if message.is_request:
+                key = message.link, message.kind, message.fields_text
+                earlier_us = lost_us.pop(key, -_RETRY_US)
+                if frame.lost:
+                    lost_us[key] = frame.time_us
+                    if frame.time_us - earlier_us < _RETRY_US and not any(
+                            earlier_us < at_us <= frame.time_us
+                            for at_us, node in starts if node == frame.frm):
+                        continue
             yield message, tag
-
-
-def _lose_at_crashed_nodes(events: Sequence[Event]) -> None:
-    is_down: Dict[Optional[int], bool] = {}
-    for event in events:
-        if event.tag and event.is_running is not None:
-            is_down[event.node] = event.tag.label == _LIVES["kill"]
-        elif not event.tag and is_down.get(event.node):
-            event.fate = "lost"

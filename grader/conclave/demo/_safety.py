@@ -138,6 +138,17 @@ class Safety:
         self._groups = {
             node: group_of(node, demo.group_size) for node in cluster.ids
         }
+        self._typed = TypedWrites()
+        self._checks_prompt = "kv" in lab.stages
+        self._begin()
+
+    def forget(self) -> None:
+        """The nodes have lost all their data."""
+        self._typed.applied(None)
+        self._begin()
+
+    def _begin(self) -> None:
+        cluster = self._cluster
         self._checks = RunningChecks(self._groups)
         self._leaders = {
             group: self._leader_checks(group)
@@ -146,11 +157,9 @@ class Safety:
         self._files = {
             node: ActsFile(cluster.folder.path / f"node-{node}" / acts.FILE)
             for node in cluster.ids
-            if "election" in lab.stages
+            if "election" in self._stages
         }
         self._highest = dict.fromkeys(self._groups.values(), 0)  # applied
-        self._typed = TypedWrites()
-        self._checks_prompt = "kv" in lab.stages
 
     def _leader_checks(self, group: int) -> LeaderChecks:
         folder = self._cluster.folder

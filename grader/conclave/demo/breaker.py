@@ -3,6 +3,7 @@ those that mend it. Each is a method of Breaker and takes its words."""
 
 from __future__ import annotations
 
+import asyncio
 from typing import Awaitable, Callable, Dict, List, Sequence
 
 from ..common.sides import split_sides
@@ -70,15 +71,17 @@ class Breaker:
         return list(dict.fromkeys(self.node(word) for word in words))
 
     async def _kill(self, words: List[str]) -> None:
-        for node in self.nodes(words, "usage: `kill 2` kills node 2"):
-            if self._cluster.state(node) == "down":
-                self._say(f"node {node} is already down")
-                continue
-            await self._cluster.kill(node)
-            # A lab's own command of that name replaces the demo's.
-            self._say(f"node {node} is killed" if "RESTART" in self._lab.reads
-                      else f"node {node} is killed; `restart {node}` starts "
-                      "it again")
+        await asyncio.gather(*map(
+            self._kill_one, self.nodes(words, "usage: `kill 2` kills node 2")))
+
+    async def _kill_one(self, node: int) -> None:
+        if self._cluster.state(node) == "down":
+            self._say(f"node {node} is already down")
+            return
+        await self._cluster.kill(node)
+        # A lab's own command of that name replaces the demo's.
+        cure = "only `reset`" if "RESTART" in self._lab.commands else f"`restart {node}`"
+        self._say(f"node {node} is killed; {cure} starts it again")
 
     async def _restart(self, words: List[str]) -> None:
         nodes = self.nodes(words, "usage: `restart 2` restarts node 2")
@@ -90,7 +93,7 @@ class Breaker:
                              else "running")
                           + "; the node is killed first and then restarted "
                             "from its disk")
-            await self._cluster.kill(node)
+        await asyncio.gather(*map(self._cluster.kill, nodes))
         wrong = await self._cluster.start(nodes)
         for node in nodes:
             self._say(f"node {node} failed to start: {wrong[node]}"
@@ -118,11 +121,13 @@ class Breaker:
         if not 0 <= delay_ms <= MOST_DELAY_MS:
             raise Refused("usage: `disk 2 300` restarts node 2 with disk syncs "
                           "that take 300 ms longer; 0 removes the delay")
-        for node in self.nodes(words[:-1], ""):
+        nodes = self.nodes(words[:-1], "")
+        for node in nodes:
             self._cluster.nodes[node].sync_delay_ms = delay_ms
-            await self._restart([str(node)])
-            self._say(f"its disk syncs take {delay_ms} ms longer" if delay_ms
-                      else "its disk has no added delay")
+        await self._restart(list(map(str, nodes)))
+        whose = "their" if nodes[1:] else "its"
+        self._say(f"{whose} disk syncs take {delay_ms} ms longer" if delay_ms
+                  else f"{whose} disk syncs have no added delay")
 
     async def _damage(self, words: List[str]) -> None:
         usage = ("usage: `damage 2 blue pink` replaces blue in node 2's files "
@@ -131,8 +136,8 @@ class Breaker:
         old, new = (word.encode(errors="replace") for word in words[-2:])
         if len(old) != len(new):
             raise Refused(usage)
+        await asyncio.gather(*map(self._cluster.kill, nodes))
         for node in nodes:
-            await self._cluster.kill(node)
             changed = self._cluster.damage(node, old, new)
             self._say(f"node {node} is killed, and "
                       + (f"{words[-2]} is now {words[-1]} in {', '.join(changed)}"
@@ -140,6 +145,14 @@ class Breaker:
         await self._restart(list(map(str, nodes)))
 
     # The network
+
+    async def _order(self, mark: str, *orders: Sequence[object]) -> None:
+        """Gives all the orders before those of any later command, even if this one
+        is cancelled. The diagram shows `mark`."""
+        if mark:
+            self._cluster.on_network(mark)
+        await asyncio.shield(asyncio.gather(
+            *(self._cluster.order(*words) for words in orders)))
 
     async def _partition(self, words: List[str]) -> None:
         usage = "usage: `partition 1 2 | 3 4 5` separates the two sides"
@@ -162,9 +175,9 @@ class Breaker:
 
     async def _separate(self, sides: List[List[int]]) -> None:
         sides = [side for side in sides if side]
-        await self._cluster.order("partition", *set_words(sides))
-        self._say("the network is partitioned: "
-                  + " | ".join(map(listed, sides)) + "; `heal` undoes it")
+        text = " | ".join(map(listed, sides))
+        await self._order(f"partition {text}", ["partition", *set_words(sides)])
+        self._say(f"the network is partitioned: {text}; `heal` undoes it")
 
     async def _cut(self, words: List[str]) -> None:
         ends = [self.node(word) for word in words if word != ">"]
@@ -174,12 +187,12 @@ class Breaker:
                           "`cut 1 3` drops them in both directions")
         one, other = ends
         if ">" in words:
-            await self._cluster.order("link", one, other, "cut=1")
+            await self._order(f"cut {one} > {other}", ["link", one, other, "cut=1"])
             self._say(f"messages from {one} to {other} are dropped; `heal` "
                       "undoes it")
         else:
-            await self._cluster.order("link", one, other, "cut=1")
-            await self._cluster.order("link", other, one, "cut=1")
+            await self._order(f"cut {one} {other}", ["link", one, other, "cut=1"],
+                              ["link", other, one, "cut=1"])
             self._say(f"nodes {one} and {other} cannot reach each other; "
                       "`heal` undoes it")
 
@@ -190,12 +203,14 @@ class Breaker:
         nodes, delay_ms = self.nodes(words[:1], usage), to_number(words[1])
         if delay_ms > MOST_DELAY_MS:
             raise Refused(f"the delay can be at most {MOST_DELAY_MS} ms")
+        await self._order(
+            f"slow {listed(nodes)} by {delay_ms} ms",
+            *(["link", *ends, f"delay_ms={delay_ms}"]
+              for node in nodes for ends in ((node, "*"), ("*", node))))
         for node in nodes:
-            await self._delay(node, delay_ms)
+            self._say_delay(node, delay_ms)
 
-    async def _delay(self, node: int, delay_ms: int) -> None:
-        for ends in ((node, "*"), ("*", node)):
-            await self._cluster.order("link", *ends, f"delay_ms={delay_ms}")
+    def _say_delay(self, node: int, delay_ms: int) -> None:
         if not delay_ms:
             self._say(f"node {node}'s links are fast again")
             return
@@ -217,16 +232,17 @@ class Breaker:
                           "of one type that node 2 sends; the types are "
                           + ", ".join(one.name for one in known.values()))
         message = known[words[-1].lower()]
-        for node in self.nodes(words[:-1], ""):
-            await self._cluster.order("link", node, "*",
-                                      f"withheld={int(message)}")
+        nodes = self.nodes(words[:-1], "")
+        await self._order(f"withhold {listed(nodes)} {message.name}",
+                          *(["link", node, "*", f"withheld={int(message)}"] for node in nodes))
+        for node in nodes:
             self._say(f"{message.name} messages from node {node} are dropped; "
                       "`heal` undoes it")
 
     async def _heal(self, words: List[str]) -> None:
         if words:
             raise Refused("`heal` takes no arguments; it repairs every link")
-        await self._cluster.order("heal")
+        await self._order("healed" if any(self._cluster.faults.now.values()) else "", ["heal"])
         stopped = [f"{node} is {self._cluster.state(node)}"
                    for node in self._cluster.ids
                    if self._cluster.state(node) != "up"]

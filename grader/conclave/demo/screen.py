@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from itertools import zip_longest
-from typing import Dict, List, Sequence
+from typing import Dict, List, Optional, Sequence
 
 from ..observed.frames import method_name
 from ..reports.lanes import Faults
@@ -42,6 +42,7 @@ class Scene:
     overview: Overview = field(default_factory=Overview)
     crashes: Dict[int, str] = field(default_factory=dict)  # "state.c:12", or ""
     leader: str = ""                       # the role that needs confirmation
+    disk_ms: Dict[int, int] = field(default_factory=dict)  # added to each sync
 
     def role(self, node: int) -> str:
         """One word."""
@@ -104,6 +105,11 @@ def links(faults: Faults, node: int) -> str:
     return ", ".join(parts) or "fine"
 
 
+def _faults(scene: Scene, node: int) -> str:
+    disk = f"; disk +{scene.disk_ms[node]} ms" if scene.disk_ms.get(node) else ""
+    return links(scene.faults, node) + disk
+
+
 def _cell(scene: Scene, node: int, column: Column) -> str:
     if column is _NODE:
         return str(node)
@@ -115,22 +121,23 @@ def _cell(scene: Scene, node: int, column: Column) -> str:
         role = scene.role(node)
         return f"{role}?" if role == scene.leader and not scene.health[node].serves else role
     if column is _LINKS:
-        return links(scene.faults, node)
+        return _faults(scene, node)
     health = scene.health[node]
     value = health.told.get(column.name) \
         if scene.states[node] == "up" and health.answers else None
     return "-" if value is None else str(value)
 
 
-def table(scene: Scene, width: int, paint: Paint) -> List[str]:
-    """A head and a line for each node; columns that do not fit are left out."""
+def table(scene: Scene, width: int, paint: Paint, is_whole: bool = False) -> List[str]:
+    """A head and a line for each node; columns that do not fit are left out.
+    With `is_whole`, a node's faults may make its line longer than `width`."""
     chosen = [one for one in (_NODE, _CLIENTS, *[_AUTHOR][not scene.authors:],
                               _ROLE, *scene.columns, _LINKS)
-              if one.needs <= width]
+              if one.needs <= width or is_whole and one is _LINKS]
     lines = [paint("faint", _row(chosen, [one.name for one in chosen], width))]
     for node in scene.ids:
         text = _row(chosen, [_cell(scene, node, one) for one in chosen],
-                    width)
+                    None if is_whole else width)
         lines.append(paint(scene.role(node), text))
     return lines
 
@@ -153,7 +160,7 @@ def _panels_in_a_row(scene: Scene, width: int, paint: Paint) -> List[str]:
     return ["", paint("faint", rows[0]), *rows[1:]]
 
 
-def _row(columns: Sequence[Column], cells: Sequence[str], width: int) -> str:
+def _row(columns: Sequence[Column], cells: Sequence[str], width: Optional[int]) -> str:
     parts = []
     for column, cell in zip(columns, cells):
         parts.append(cell.ljust(column.width) if column in _WORDS
@@ -166,8 +173,8 @@ def _compact(scene: Scene, width: int) -> str:
     parts = []
     for node in scene.ids:
         text = f"{node} {scene.role(node)}"
-        if links(scene.faults, node) != "fine":
-            text += "*"  # something is wrong with its links
+        if _faults(scene, node) != "fine":
+            text += "*"  # something is wrong with its links or its disk
         parts.append(text)
     return " | ".join(parts)[:width]
 

@@ -79,6 +79,10 @@ class Sight:
             self._turns[node] = lanes.Turn(now_us, lanes.FOLLOWER, term, 0)
             self.add("roles", [node, now_us, label, term, None])
 
+    def forget_terms(self) -> None:
+        """The nodes restart empty."""
+        self._turns.clear()
+
     def said(self, name: str) -> Any:
         """The last word on something; None if there is none."""
         return self._last.get(name)

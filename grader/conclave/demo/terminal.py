@@ -120,7 +120,7 @@ class Front:
         """The table, because somebody asked for it."""
         width = shutil.get_terminal_size().columns \
             if sys.stdout.isatty() else _FILE_WIDTH
-        self.say("\n".join(table(scene, width, Paint(False))
+        self.say("\n".join(table(scene, width, Paint(False), is_whole=True)
                            + panels(scene, width, Paint(False))))
 
     def wants(self) -> None:

@@ -108,7 +108,7 @@ class Commands(Scratch):
         no_restart = "this lab's nodes cannot restart"
         demo.type("kill 2")
         self.assertEqual(demo.until("node 2 is killed.*")[0],
-                         "node 2 is killed")
+                         "node 2 is killed; only `reset` starts it again")
         for line, reply in (
                 ("restart 2", no_restart),
                 ("disk 1 300", no_restart),

@@ -83,7 +83,7 @@ class Parts(Scratch):
 class Stories(unittest.IsolatedAsyncioTestCase):
     async def test_a_story_that_is_stopped_at_once_restores_the_leader(self):
         start = mock.AsyncMock(side_effect=asyncio.CancelledError)
-        cluster = mock.Mock(ids=[], start=start)
+        cluster = mock.Mock(ids=[], start=start, settle=mock.AsyncMock())
         with self.assertRaises(asyncio.CancelledError):
             await DemoCluster.start_empty(cluster, paxos_leader=0)
         self.assertEqual(cluster._configure.mock_calls,

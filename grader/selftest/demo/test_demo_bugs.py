@@ -26,6 +26,9 @@ BUGS = {
     "lease/7": (
         "--nodes 3", ("6-lease/lease.c", "sent_us < lease_us())",
                       "sent_us < lease_us() * 1000)"), "story 1", _STALE),
+    "register/5": (
+        "", ("7-register/coordinator.c", "is_done && read.differ", "false"),
+        "story 3", 'Observed: `@5 get k1` gave: "apple"'),
     "register/7": (
         "", ("7-register/coordinator.c", "majority(config->node_count)",
              "config->node_count / 2"), "story 2", _STALE),
@@ -89,6 +92,6 @@ class Bugs(unittest.TestCase):
 
     def test_a_milestone_shows_a_typical_bug(self):
         steps = os.environ.get("STEPS", "").split()
-        for step in steps or (BUGS if IS_FULL else ["lease/7"]):
+        for step in steps or (BUGS if IS_FULL else ["lease/7", "register/5"]):
             with self.subTest(step):
                 self.check(step.partition("/")[0], *BUGS[step])

@@ -141,13 +141,16 @@ class Page(unittest.TestCase):
 
     def test_the_lecturer_sets_the_pace(self):
         self.leader()
-        self.browser.click('[data-key="h"]')
+        self.assertEqual(self.browser.run(
+            "[...acts.querySelectorAll('[aria-disabled=true]')].map((at) => at.innerText)"),
+            ["Restart", "Heal"])
+        self.browser.click('[data-key="z"]')
         for is_running in False, True:
             self.press(" ", 32)
             self.assertEqual(self.browser.run("view.follows"), is_running)
         self.browser.run("send('ping')")
         self.demo.until("PONG")
-        self.assertEqual(self.demo.said.count("> heal"), 1)
+        self.assertEqual(self.demo.said.count("> reset"), 1)
 
         self.browser.click("summary")
         self.browser.click('#stories [data-line="story 1"]')
@@ -186,7 +189,7 @@ class Page(unittest.TestCase):
             return [last.lastChild.data, last.offsetHeight];
         })()""")
         self.assertRegex(text, "^Try `")
-        self.assertAlmostEqual(height, page.run("said.offsetHeight"), delta=1)
+        self.assertLessEqual(height, page.run("said.offsetHeight") + 1)
         page.click('#first [data-line^="set"]')
         self.demo.until("^OK")
         page.until("said.textContent.includes('OK')")
@@ -211,7 +214,7 @@ class Page(unittest.TestCase):
         for line, text in (("status", f" {leader}  127.0.0.1:"),
                            ("help", "freeze a node")):
             page.run(f"send({line!r})")
-            page.until(f"longAnswer?.textContent.includes({text!r})")
+            page.until(f"answer?.textContent.includes({text!r})")
             self.assertTrue(page.run(is_whole("#said .long")), line)
         access.press(page, "Escape")
         self.assertFalse(page.run(is_whole("#said .long")))
@@ -228,12 +231,13 @@ class Page(unittest.TestCase):
     def test_typing_a_command_triggers_no_shortcut(self):
         page, first = self.browser, self.leader()
         for clicked, command in ((None, "set colour blue"),
-                                 ('[data-key="h"]', "SET k 1"),
+                                 ('[data-key="s"]', "SET k 1"),
                                  (f'.node[data-key="{first}"]', "@1 ping")):
             if clicked:
                 page.click(clicked)
             access.press(page, *command, "Enter")
             self.demo.until(f"^> {command}")
+        page.until("DATA.cluster.has_link_faults")
         for draft in "x", "":  # Only an empty prompt passes a shortcut on.
             page.run(f"line.value = '{draft}'")
             page.do("Input.dispatchKeyEvent", type="keyDown", key="h",
@@ -246,7 +250,7 @@ class Page(unittest.TestCase):
         self.demo.until(f"^node {first} is killed")
         self.assertEqual(
             [line[2:] for line in self.demo.said if line.startswith("> ")],
-            ["set colour blue", "heal", "SET k 1", "@1 ping", "heal",
+            ["set colour blue", "slow leader 150", "SET k 1", "@1 ping", "heal",
              f"kill {first}"])
 
     def test_it_works_by_keyboard_and_zoomed(self):

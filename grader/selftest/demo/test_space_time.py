@@ -18,6 +18,7 @@ from conclave.observed.frames import Frame, method_name
 from conclave.picture import _space_time, picture
 from conclave.picture._space_time import MOST_EVENTS, Event, SpaceTime
 from conclave.picture.shapes import Box
+from drawn_arrows import Drawn
 from random_views import tagged_view
 
 
@@ -104,6 +105,7 @@ class Layout(unittest.TestCase):
                 "<li>a message at node 2, lost, from a b (a post) at node 1.",
                 "<li>a message at node 3, not there yet, from"):
             self.assertIn(part, markup)
+        self.assertEqual(markup.count('class="injected"'), 1)
         for part in "snapshot-cut", "lane stopped":
             self.assertNotIn(
                 part, drawn([Event(2, 0, Tag("up", "gray"), is_running=True)]))
@@ -115,9 +117,8 @@ def label(message):
 
 class FromTheRecord(unittest.TestCase):
     def setUp(self):
-        self.now_ms, self.sides = 0, []
-        self.sight = mock.Mock(now_us=lambda: 1000 * self.now_ms,
-                               said=lambda _: self.sides)
+        self.now_ms = 0
+        self.sight = mock.Mock(now_us=lambda: 1000 * self.now_ms)
         self.history = History(LabDemo(diagram_label=label), self.sight)
         self.traffic = Traffic([], lambda _: 0,
                                on_message=self.history.take_message)
@@ -138,16 +139,17 @@ class FromTheRecord(unittest.TestCase):
         return [
             f"{event.node} {event.tag.label if event.tag else event.fate}"
             + (f"<{event.source.node}" if event.source else "")
-            for event in self.history.diagram(own, False).events]
+            for event in self.history.diagram(own and (lambda *_: own),
+                                              False).events]
 
     def test_a_broadcast_has_one_box_and_a_prompt_reply_is_its_receipt(self):
         second, third = (self.send(node, (1, node), "ask", [3 + node])
                          for node in (2, 3))
         self.send(7, (2, 1), "yes", [8], second)
-        self.send(900, (3, 1), "no", [901, 902], third)
+        self.send(900, (3, 1), "no", [901], third)
         self.assertEqual(self.events(), [
             "1 ask", "2 yes<1", "3 delivered<1", "1 delivered<2", "3 no",
-            "1 delivered<3", "1 delivered<3"])
+            "1 delivered<3"])
 
     def test_a_later_other_or_second_request_has_its_own_box(self):
         self.now_ms = 999
@@ -186,21 +188,65 @@ class FromTheRecord(unittest.TestCase):
             self.send(at_ms, (1, 2), Tag("a", "red"), lost="cut")
         self.assertEqual(self.events(), ["1 a", "2 lost<1"])
 
-    def test_a_message_is_lost_at_a_crashed_node_but_not_at_a_paused_one(self):
-        for self.now_ms, kind in (0, "kill"), (100, "start"), (200, "pause"):
+    def test_a_lost_request_of_a_new_command_or_key_is_no_retry(self):
+        self.send(0, (1, 2), "a", lost="cut", key=b"k")
+        self.send(10, (1, 2), "a", lost="cut", key=b"other")
+        for self.now_ms, node in (100, 2), (200, 1):
+            self.history.take_command(Request(["get"], node))
+            self.send(self.now_ms + 1, (1, 2), "a", lost="cut", key=b"k")
+        self.assertEqual([text for text in self.events() if "<" not in text],
+                         ["1 a", "1 a", "2 get", "1 get", "1 a"])
+
+    def test_a_stopped_node_receives_and_sends_nothing(self):
+        def change(at_ms, kind):
+            self.now_ms = at_ms
             self.history.take_life(2, kind)
-            self.send(self.now_ms + 1, (1, 2), "a", [self.now_ms + 2])
-        self.assertEqual([event for event in self.events() if event[0] == "2"],
-                         [
-                             "2 crash", "2 lost<1", "2 restart",
-                             "2 delivered<1", "2 pause", "2 delivered<1"])
+            self.send(at_ms + 1, (1, 2), kind, [at_ms + 2])
+            self.now_ms += 5
+            return [event for event in self.events() if event[0] == "2"]
+
+        self.assertEqual(change(0, "kill"), ["2 crash", "2 lost<1"])
+        self.assertEqual(change(100, "start")[2:],
+                         ["2 restart", "2 delivered<1"])
+        self.assertEqual(change(200, "pause")[4:], ["2 pause", "2 flying<1"])
+        self.send(201, (2, 3), "read late", [203])
+        self.assertEqual(change(300, "resume")[4:], [
+            "2 read late", "2 pause", "2 resume", "2 delivered<1",
+            "2 delivered<1"])
+        change(400, "pause")
+        self.assertEqual(change(500, "kill")[-4:],
+                         ["2 pause", "2 crash", "2 lost<1", "2 lost<1"])
+        self.send(599, (1, 2), "to the dead socket", [650])
+        self.assertEqual(change(600, "start")[-3:],
+                         ["2 restart", "2 delivered<1", "2 lost<1"])
+
+    def test_a_dead_nodes_line_stays_dashed_without_its_crash(self):
+        self.history.take_life(2, "kill")
+        for at_ms in range(1, MOST_EVENTS):
+            self.send(100 * at_ms, (1, 3), "a", [100 * at_ms + 1])
+        self.assertNotIn("2 crash", self.events())
+        for self.now_ms in 50_000, 60_000:
+            diagram = self.history.diagram(None, False)
+            lines = Drawn(_space_time.draw(diagram, {1: 90, 2: 240, 3: 390}))
+            self.assertEqual([lines.is_dashed(node) for node in (1, 2, 3)],
+                             [False, True, False])
+            self.history.clear()
+
+    def test_an_arrow_names_its_message(self):
+        self.send(0, (1, 2), "a", lost="withheld", slot=7)
+        self.assertRegex(
+            drawn(self.history.diagram(None, False).events),
+            r'class="sent"[^>]* from node 1 to node 2, lost \(withheld\)\. '
+            r".*slot\s7")
 
     def test_commands_and_partitions_are_shown_until_a_story_starts(self):
         request = Request(["set", "k", "v" * 20], 1)
-        self.sides = [[0, [[1, 2]]], [1000, [[1], [2]]], [3000, [[1, 2]]]]
+        self.history.take_network("partition 1 | 2")
         self.now_ms = 2
         self.history.take_command(request)
         self.history.take_command(Request(["has", "no", "node", "yet"]))
+        self.now_ms = 3
+        self.history.take_network("healed")
         self.now_ms, request.outcome = 4, "(error) LOST and why"
         self.history.take_command(request)
         self.assertEqual(self.events(), [
@@ -219,13 +265,17 @@ class FromTheRecord(unittest.TestCase):
                          ["1 get", "1 a", "2 delivered<1", "1 OK"])
 
     def test_a_labs_own_events_get_the_faults_in_their_places(self):
+        self.now_ms = 10**7
         self.history.take_life(2, "kill")
         now_us = int(time.time() * 1e6)
         post = Event(1, now_us - 10**9, Tag("post", "blue"))
-        own = SpaceTime([post, Event(2, now_us + 10**9, None, post, "flying")])
-        self.assertEqual(self.events(own), ["1 post", "2 crash", "2 lost<1"])
+        own = SpaceTime([post, Event(3, now_us + 10**9, None, post)])
+        self.assertEqual(self.events(own),
+                         ["1 post", "2 crash", "3 delivered<1"])
         many = SpaceTime([replace(post) for _ in range(MOST_EVENTS)])
         self.assertEqual(len(self.events(many)), MOST_EVENTS)
+        self.history.clear()
+        self.assertEqual(self.events(own), ["3 delivered<1"])
 
     def test_a_sample_is_not_drawn_and_neither_is_a_lab_without_labels(self):
         self.send(0, (1, 2), "a", [1])

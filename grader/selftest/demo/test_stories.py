@@ -173,7 +173,7 @@ class Stories(unittest.TestCase):
         demo.type("kill all", "patience 2", "story next")
         demo.until(r"^\[3/6\] The scenario stops, because")
         demo.until(r"^Observed: no node serves \(nodes 1.*3: down\)")
-        demo.until("`grader/grade kv --submission solution`")
+        self.assertRegex(demo.until(".").string, "^Your `patience 2` may be")
 
 
 class Layout(unittest.TestCase):

@@ -40,6 +40,16 @@ _BY_LAB = {
 
 def visit(lab, rng, count):
     """No command waits for long, because the first one shortens timeouts."""
+    lines = ["patience 2"]
+    if "expire" in _BY_LAB.get(lab, ""):
+        lines.append("set timer 1 ex 3600")
+    for _ in range(count):
+        lines += random_lines(lab, rng, rng.choice((True, False)))
+    return lines
+
+
+def random_lines(lab, rng, is_fault):
+    """One command, or a few that belong together."""
     values = {
         "N": range(1, find(ROOT / "labs", lab).nodes + 1),
         "K": ("colour", "alice", "bob", "lock"),
@@ -47,15 +57,10 @@ def visit(lab, rng, count):
         "G": (1, 2, 3),
         "S": (0, 6, 8, 9, 15),
     }
-    lines = ["patience 2"]
-    if "expire" in _BY_LAB.get(lab, ""):
-        lines.append("set timer 1 ex 3600")
-    for _ in range(count):
-        text = rng.choice((_FAULTS, _BY_LAB.get(lab, _FAULTS)))
-        form = rng.choice(text.strip().replace("|", "\n").splitlines())
-        words = [_fill(word, values, rng) for word in form.split()]
-        lines += " ".join(words).split(" ; ")
-    return lines
+    text = _FAULTS if is_fault else _BY_LAB.get(lab, _FAULTS)
+    form = rng.choice(text.strip().replace("|", "\n").splitlines())
+    words = [_fill(word, values, rng) for word in form.split()]
+    return " ".join(words).split(" ; ")
 
 
 def _fill(word, values, rng):

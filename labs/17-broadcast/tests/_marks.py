@@ -7,6 +7,8 @@ knows no message format, so it works with any design:
   contains the account. In Chandy and Lamport's algorithm, it is the marker.
 - Any other message is a plain one. It is drawn only where a delivery, a save
   or a part of an audit's result follows it, so periodic ones are omitted.
+
+A mark's source is its cause. _routes.py finds the messages between the two.
 """
 
 from __future__ import annotations
@@ -22,6 +24,7 @@ Traces = Mapping[int, Sequence[Entry]]
 
 _AUDIT_CHANNEL = 4  # channel.h
 _LABEL_BYTES = 12
+_SENT_BYTES = 160  # as in a trace's entry
 
 
 @dataclass(eq=False)
@@ -43,7 +46,8 @@ class Mark:
     is_in_flight: bool = False
     is_cut: bool = False
     vector: Tuple[int, ...] = ()  # of a post in the room "causal"
-    lamport_time: int = 0
+    lamport_time: int = 0  # of a post
+    sent: bytes = b""  # what the messages that start here must contain
 
 
 def _results(events: Sequence[Event], audit: int, kind: Kind) -> List[bytes]:
@@ -62,7 +66,8 @@ def _journal_marks(node: int, journals: Journals) -> List[Mark]:
     seen = Counter[Hashable]()  # Equal posts are told apart by their order.
     posted, delivered = 0, Counter[int]()  # in the room "causal"
     for kind, room, number, time_us, data in journals[node]:
-        mark = Mark(node, "", _text(data), time_us, kind, data, room=room)
+        mark = Mark(node, "", _text(data), time_us, kind, data, room=room,
+                    sent=data[:_SENT_BYTES])
         if kind in (Kind.POST, Kind.DELIVER):
             post = room, node if kind == Kind.POST else number, data
             seen[kind, post] += 1
@@ -103,7 +108,7 @@ def _lane(node: int, journals: Journals, trace: Sequence[Entry]) -> List[Mark]:
         if entry.position <= len(journals[node]):
             mark = Mark(node, "", "", entry.time_us, entry.kind, entry.data,
                         (entry.sender, entry.number, entry.data),
-                        index=entry.at)
+                        index=entry.at, sent=entry.data)
             if entry.kind == Kind.SAVE:
                 mark.verb, mark.is_needed = "saves", True
                 mark.label = str(ACCOUNT.unpack(entry.data)[-1])
@@ -123,9 +128,11 @@ def _senders(lanes: Mapping[int, List[Mark]]) -> Dict[Hashable, Mark]:
             channel, body = mark.data[0], mark.data[1:]
             if before.kind == Kind.POST and before.data[:_LABEL_BYTES] in body:
                 senders[mark.message], mark.is_needed = before, True
+                before.sent = mark.sent
             elif before.kind == Kind.SAVE and before.index + 1 == mark.index \
                     and channel == _AUDIT_CHANNEL and before.data not in body:
                 senders[mark.message], mark.is_needed = before, True
+                before.sent = mark.sent
                 before.recipients = [other for other in lanes if other != node]
     return senders
 
@@ -193,8 +200,9 @@ def _show_latest_audit(journals: Journals, marks: Sequence[Mark]) -> None:
 def marks_of(journals: Journals,
              traces: Traces) -> Tuple[List[Mark], Dict[int, Set[int]]]:
     """All events in the order in which they happened, and for each node the
-    indexes of the trace's entries that they depend on. Lamport time counts
-    only posts and deliveries."""
+    indexes of the trace's entries that they depend on. As in step 8 of the
+    assignment, a post raises its node's Lamport clock, and a receipt keeps
+    the clock at least as high as the received post's time."""
     lanes = {
         node: _lane(node, journals, traces.get(node, ()))
         for node in sorted(journals)}
@@ -203,9 +211,10 @@ def marks_of(journals: Journals,
         _link(lane, senders)
     marks, clocks = _in_order(lanes), Counter[int]()
     for mark in marks:
-        if mark.kind in (Kind.POST, Kind.DELIVER):
-            posted_at = senders.get(mark.message, mark).lamport_time
-            clocks[mark.node] = max(clocks[mark.node], posted_at) + 1
+        posted_at = senders.get(mark.message, mark).lamport_time
+        clocks[mark.node] = max(clocks[mark.node], posted_at)
+        if mark.kind == Kind.POST:
+            clocks[mark.node] += 1
             mark.lamport_time = clocks[mark.node]
     _show_latest_audit(journals, marks)
     return marks, {node: {mark.index for mark in lane if mark.is_needed}

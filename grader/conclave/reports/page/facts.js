@@ -87,6 +87,8 @@ function showStory() {
     /* A scenario starts on the picture, unless it names the tab that it speaks of. */
     if (DATA.story.tab) showTabOfStory(DATA.story.tab);
     else if (was || step === 0) showTabOfStory(firstTab());
+    isBack = false; /* A caption speaks of the latest events. */
+    followedLeft = 0;
   }
   if (was !== part.hidden) resize();
 }
@@ -151,7 +153,7 @@ function paintStrips() {
       if (inSight.every((one) => one[name] === null)) continue;
       const long = ctx.measureText(meaning).width;
       ctx.fillStyle = colour[paintName];
-      ctx.fillText(meaning, x, top + 9);
+      ctx.fillText(fitText(ctx, meaning, strips.clientWidth - x), x, top + 9);
       x += long + 14;
     }
     const now = inSight.length ? inSight[inSight.length - 1][lines[0][0]] : null;
