@@ -134,13 +134,8 @@ class Visits(unittest.TestCase):
                 elif arrow.fate == "lost" and not lost:
                     self.assertRegex(markup, f'"m{arrow.frame}"[^>]* crashed')
             for node, role in re.findall(r"<li>Node (\d): (\w+)", markup):
-                # The node's box may be a moment older than the events.
-                last = re.findall(
-                    rf"<li>(crash|pause|restart|resume) at node {node}\.",
-                    markup)[-1:]
-                if role in ("down", "paused") and \
-                        last not in (["restart"], ["resume"]):
-                    self.assertTrue(drawn.is_dashed(int(node)), node)
+                self.assertEqual(drawn.is_dashed(int(node)),
+                                 role in ("down", "paused"), (node, role))
         self.assertGreater(received, 0)
 
     def visit(self, lab, shown, seed, data):
