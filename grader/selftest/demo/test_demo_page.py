@@ -178,6 +178,8 @@ class Page(unittest.TestCase):
         self.assertEqual(self.browser.run(
             "take({now: clock.us, story: {text: '', step: 2, tab: 'Chart'}}); tab"),
             "Chart")
+        self.assertEqual(self.browser.run(
+            "take({now: clock.us, story: {text: '', step: 1}}); tab"), "Cluster")
 
     def check_first_screen(self):
         page = self.browser

@@ -75,6 +75,8 @@ function showStories() {
     }));
 }
 
+let shownStep = 0; /* A quick preparation, step 0, may never be told. */
+
 function showStory() {
   const part = document.getElementById("story");
   const was = part.hidden;
@@ -86,7 +88,8 @@ function showStory() {
     setDisabled(part.querySelector("button"), Boolean(DATA.story.is_running));
     /* A scenario starts on the picture, unless it names the tab that it speaks of. */
     if (DATA.story.tab) showTabOfStory(DATA.story.tab);
-    else if (was || step === 0) showTabOfStory(firstTab());
+    else if (was || step === 0 || step < shownStep) showTabOfStory(firstTab());
+    shownStep = step;
     isBack = false; /* A caption speaks of the latest events. */
     followedLeft = 0;
   }
