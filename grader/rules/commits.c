@@ -189,17 +189,22 @@ void own_disk(struct judge *judge, const struct term *term, uint64_t index,
               const char *how)
 {
     const struct node *node = &judge->nodes[term->leader];
+    int others = 0;
 
     if (index <= node->known_commit || node->stood_term != term->number ||
         node->synced > node->stood_issued ||
         confirmed_index(judge, term, judge_quorum(judge)) >= index)
         return;
+    for (int i = 0; i < judge->count; i++)
+        others += i != term->leader && term->match_index[i] >= index;
     broken_at(
         judge, node, "own-disk", term->number, index,
-        "node %d, the leader of term %llu, counts itself toward a majority "
-        "only after it has synced an entry of that term | %s, but had "
-        "completed no sync that it started after becoming a candidate",
-        node->id, U(term->number), how);
+        "node %d, the leader of term %llu, commits entry %llu only when %d of "
+        "%d nodes have it on disk | %s, when %d other %s acknowledged it, and "
+        "the leader had completed no sync that it started after becoming a "
+        "candidate",
+        node->id, U(term->number), U(index), judge_quorum(judge), judge->count,
+        how, others, others == 1 ? "node had" : "nodes had");
 }
 
 /* "If there exists an N such that N > commitIndex, a majority of matchIndex[i]

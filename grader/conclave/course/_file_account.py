@@ -94,6 +94,14 @@ class Account:
     def compiler_output(self) -> str:
         return "".join(dict.fromkeys(entry.output for entry in self.needed))
 
+    def notes_in_build_errors(self) -> List[str]:
+        """Those of notes() that build_errors() repeats."""
+        causes = [entry for entry in self.needed if not entry.output]
+        others = [entry for entry in self.entries
+                  if entry.remedy and entry not in causes and self.needed]
+        return [f"{problem} {remedy}".strip() for entries in (causes, others)
+                for problem, remedy in _paragraphs(entries)]
+
     def build_errors(self, compiler_errors: Sequence[str], columns: int = 100
                      ) -> List[str]:
         """Empty unless the code needs a file that was not used as written.

@@ -35,6 +35,7 @@ class PeerStream:
         self.seat = seat      # whom the test plays
         self.other = other    # the node at the other end
         self.incarnation = 0  # of the node, when it dialled
+        self.note: Callable[[str, str], None] = lambda text, fault: None  # see Peer
         self._reader = reader
         self._writer = writer
         self._bytes = b""
@@ -135,6 +136,8 @@ class PeerStream:
 
     def reset(self) -> None:
         """Ends it abruptly, as a crash would."""
+        if not self.is_closed:
+            self.note(f"node {self.seat} resets a stream with node {self.other}", "reset")
         self._writer.transport.abort()
 
 
@@ -143,6 +146,8 @@ class Peer:
 
     def __init__(self, seat: int):
         self.id = seat
+        # Adds a fault to the test's steps. The streams that the test gets share it.
+        self.note: Callable[[str, str], None] = lambda text, fault: None
         self._waiting: Dict[int, "asyncio.Queue[PeerStream]"] = {}
 
     def arrived(self, stream: PeerStream) -> None:
@@ -167,6 +172,7 @@ class Peer:
         while True:
             stream = await self._queue(frm).get()
             if not stream.is_closed:
+                stream.note = self.note
                 return stream
 
     async def dial(self, to: int) -> PeerStream:
@@ -221,6 +227,7 @@ class RealPeer(Peer):
                                            self.incarnation))
         await writer.drain()
         stream = PeerStream(self.id, to, reader, writer)
+        stream.note = self.note
         self._streams.append(stream)
         return stream
 

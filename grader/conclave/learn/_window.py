@@ -8,7 +8,8 @@ import pathlib
 import textwrap
 from typing import Callable, Dict, List, NamedTuple, Tuple
 
-from . import _short_page, _status, hint_page, notices, screen, task_page
+from . import (_fitting, _short_page, _status, hint_page, notices, screen,
+               task_page)
 from ._autosave import Autosave
 from ._pages import ListPage, Page, TaskPage
 from .model_page import ModelPage
@@ -190,6 +191,12 @@ class View:
         pane.height = max(1, rows - len(header) - len(below) - 1)
         page, top = self._body(start, screen.fold(status[1:], width))
         body = pane.show(page, top, activity)
+        if pane.is_held and not live.loop_notice and \
+                any(map(_fitting.is_actual, body)):
+            brief = self._compact([_status.while_typing(session, True)], note,
+                                  len(below), live)
+            if len(brief) <= len(below):
+                below = brief + [Line()] * (len(below) - len(brief))
         if is_task_page and pane.is_on_task:
             pane.task_top = max(0, pane.top - pane.task_rows.start)
             if not pane.is_held:

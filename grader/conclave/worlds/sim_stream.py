@@ -88,6 +88,7 @@ class SimPeer(Peer):
         seat_stream = SimSeatStream(self._world, self.id, number, to)
         self._streams[number] = seat_stream
         await seat_stream.up
+        seat_stream.stream.note = self.note
         return seat_stream.stream
 
     async def close(self) -> None:

@@ -1,0 +1,75 @@
+"""Finds the steps of a lab that a student has not begun.
+
+Steps are written in order, so they are those after the last step that shows
+work: an edited new function, or a check that has passed. One of them must
+also give evidence that the lab is unfinished, such as a stub. A step that only
+extends a function gives none. If it is the first to fail, its failure is shown.
+"""
+
+from __future__ import annotations
+
+from typing import Callable, Collection, Dict, List, Optional, Sequence
+
+from ..course.results import LabResult
+from ..course.tasks import Task
+from ..reports import _lead, telling
+
+
+def assess(lab: LabResult, shows_work: Callable[[Task], bool],
+           is_untouched: Callable[[Task], bool], skipped: Collection[str],
+           is_final: bool) -> None:
+    """Until `is_final`, only the code counts, and no test is marked."""
+    steps = telling.required_steps(lab)
+    omitted = [step for step in steps
+               if step.id in skipped and not shows_work(step)]
+    steps = [step for step in steps if step not in omitted]
+    failed = _first_failed(lab, steps) if is_final else None
+    passed = _passed_before(lab, steps, failed) if failed else []
+    later: List[Task] = []
+    for step in steps:
+        later = [] if step in passed or shows_work(step) else [*later, step]
+    if not lab.is_begun:
+        later = steps
+    evidence = next((at for at, step in enumerate(later)
+                     if not lab.is_begun or is_untouched(step)), None)
+    lab.doubtful_step = ""
+    if failed and failed in later[:evidence]:
+        later = later[later.index(failed) + 1:]
+        lab.doubtful_step = "" if evidence is None else failed.label
+    if evidence is None:
+        later = []
+    lab.unwritten_steps = [step.label for step in omitted + later]
+    _mark_tests(lab, lab.unwritten_steps if is_final else ())
+
+
+def _first_failed(lab: LabResult, steps: Sequence[Task]) -> Optional[Task]:
+    failed = {_lead.check_of(lab, test) for test in telling.public_failures(lab)}
+    return next((step for step in steps if step in failed), None)
+
+
+def _passed_before(lab: LabResult, steps: Sequence[Task], failed: Task
+                   ) -> List[Task]:
+    """Also `failed` if most of its tests pass, because a design need not use
+    every function of the skeleton."""
+    verdicts: Dict[Optional[Task], List[bool]] = {}
+    for test in lab.counted.tests:
+        if not test.hidden:
+            verdicts.setdefault(_lead.check_of(lab, test), []).append(test.passed)
+    found = [step for step in steps[:steps.index(failed)]
+             if lab.is_checked or all(verdicts.get(step, [False]))]
+    own = verdicts.get(failed, [])
+    if failed.new_code and own.count(True) > max(own.count(False), 1):
+        found.append(failed)
+    return found
+
+
+def _mark_tests(lab: LabResult, labels: Collection[str]) -> None:
+    for run in lab.runs:
+        waiting = set()
+        for test in run.with_check:
+            step = _lead.check_of(lab, test)
+            if step and step.label in labels and test.counts:
+                waiting.add(test.name)
+        for test in run.with_check:
+            test.unwritten = not test.passed and (
+                test.name in waiting or test.needs in waiting)
