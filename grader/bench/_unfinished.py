@@ -139,14 +139,14 @@ def _run(learner: labs.Learner, seed: int, number: int, has_bug: bool) -> Case:
             "screen": screen, "next": results["labs"][0].get("next_step", {})}
 
 
-def measure(seed: int, counts: Tuple[int, int], out: pathlib.Path, resumes: bool
-            ) -> Iterator[Case]:
+def measure(seed: int, counts: Tuple[int, int], skip: int, out: pathlib.Path,
+            resumes: bool) -> Iterator[Case]:
     """`counts` are the numbers of cases with a bug and without one."""
     if not resumes:  # It has a copy of the grader.
         shutil.rmtree(out / "workspace", ignore_errors=True)
     learner = labs.Learner(out / "workspace")
     for has_bug, count in zip((True, False), counts):
-        for number in range(count):
+        for number in range(skip, skip + count):
             path = out / f"{seed}-{'bug' if has_bug else 'correct'}-{number}.json"
             if not (resumes and path.exists()):
                 path.write_text(json.dumps(_run(learner, seed, number, has_bug)))
@@ -162,7 +162,9 @@ def _facts(case: Case) -> Dict[str, bool]:
     named = "".join(re.findall(r"(?m)^Next: (\w+/[\w-]+)", screen))
     suspects = re.findall(r"(?m)^(?:  suspects)? +\S+\.c:\d+  (\w+)$",
                           screen[screen.rfind("\n  suspects "):])
-    is_well = "So far so good" in screen or "\nFAILED" not in screen and not case["steps"]
+    # A crash whose line is known has its stack instead of suspects.
+    suspects = suspects or re.findall(r"\.c:\d+ in (\w+)\(\)", screen)
+    is_well = not re.search(r"(?m)^(FAILED|CRASHED|TIMEOUT)|fails its check|passed before", screen)
     facts = {"JSON agrees": named == case["next"].get("name", ""), "called well": is_well}
     if not case["steps"]:
         return {**facts, f"in {MAX_LINES} lines": screen.count("\n") <= MAX_LINES}

@@ -12,7 +12,7 @@ from conclave import learn_worker
 from conclave.course import tasks
 from conclave.course.results import (ON_REFERENCE, OWN, Grade, LabResult, Run,
                                      TestResult)
-from conclave.reports import _lead, telling
+from conclave.reports import _lead, _place, telling
 from conclave.reports.explanation import Workspace
 from conclave.reports.report import Report
 from paths import ROOT
@@ -58,7 +58,7 @@ class LastLines(unittest.TestCase):
             self.assert_leads(
                 lab_of(result("adopts_term", "passed"),
                        result("wins_once", **more)),
-                "count-votes", "{} is the first step with a failed test")
+                "count-votes", "{} is the first step with a failed graded test")
 
     def test_a_step_is_the_first_only_if_others_ran_and_passed(self):
         self.assert_leads(lab_of(result("wins_once")), "count-votes",
@@ -77,8 +77,27 @@ class LastLines(unittest.TestCase):
         crash = result("swarm", "crashed", _functions=SUSPECT["_functions"])
         self.assert_leads(lab_of(crash), "follow-leader",
                           "{} edits await_vote, which was on the call stack")
-        self.assert_leads(lab_of(result("swarm", part="C")), "cluster-tests",
-                          "This test belongs to {}")
+        self.assert_leads(
+            lab_of(result("adopts_term", "passed"), result("swarm", part="C")),
+            "cluster-tests", "{} is the first step with a failed graded test")
+
+    def test_a_test_of_many_steps_that_ran_alone_names_none(self):
+        for test in (result("swarm", part="C"), result("unlisted"),
+                     result("wins_once", is_generated=True)):
+            output = io.StringIO()
+            report = Report(output)
+            report.workspace = Workspace(ROOT / "labs")
+            report.results(Grade([lab_of(test)], 1, "labs"))
+            self.assertNotRegex(output.getvalue(), r"Step \d|TASK=")
+            self.assertIn("Run: make learn LAB=election", output.getvalue())
+
+    def test_the_violated_rule_chooses_among_the_steps_of_a_suspect(self):
+        suspect = {"suspects": ["election.c:9  start_campaign"], "part": "C",
+                   "_functions": [("election.c", "await_timeout"),
+                                  ("election.c", "start_campaign")]}
+        self.assert_leads(
+            lab_of(result("swarm", broken="vote-quorum", **suspect)),
+            "count-votes", "{} edits start_campaign, which is a suspect")
 
     def test_no_step_comes_after_the_one_that_the_test_needs(self):
         self.assert_leads(lab_of(result("added", step="3", **SUSPECT)),
@@ -204,7 +223,7 @@ class Learn(unittest.TestCase):
 
 class Feedback(unittest.TestCase):
     def view(self, lab):
-        lab.next_step = _lead.for_feedback(lab)
+        lab.next_step = _place.for_feedback(lab)
         return shown.look(json.loads(json.dumps(
             Grade([lab], 1, "labs").as_json())))
 
@@ -214,13 +233,12 @@ class Feedback(unittest.TestCase):
         for feedback in text.render(view), common.opening(view):
             self.assertIn(
                 "Lab 2: begin with the failure of election/wins_once. "
-                "election/count-votes is the first step with a failed test. "
-                "To open that step, run: make learn "
-                "TASK=election/count-votes", feedback)
+                "election/count-votes is the first step with a failed graded "
+                "test. Run: make learn\n", feedback + "\n")
 
     def test_hidden_tests_do_not_change_it(self):
         for public in (), (result("wins_once"),):
-            found = [_lead.for_feedback(lab_of(
+            found = [_place.for_feedback(lab_of(
                 result("secret", status, hidden=True, step="1"), *public))
                 for status in ("passed", "failed")]
             self.assertEqual(found[0], found[1])
@@ -235,10 +253,10 @@ class Feedback(unittest.TestCase):
             lab.runs.append(Run(ON_REFERENCE, [
                 result("adopts_term", "passed", stack=ON_REFERENCE),
                 result("wins_once", stack=ON_REFERENCE)]))
-            self.assertIn("make learn TASK=election/count-votes",
+            self.assertIn("election/count-votes is the first",
                           text.render(self.view(lab)))
             lab.runs[1].compile_errors = ["an error in this lab"]
-            self.assertEqual(_lead.for_feedback(lab), {})
+            self.assertEqual(_place.for_feedback(lab), {})
 
     def test_only_a_failure_of_this_labs_code_names_a_step(self):
         on_both, uncompiled = (lab_of(result("wins_once")) for _ in range(2))
