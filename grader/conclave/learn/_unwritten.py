@@ -8,38 +8,35 @@ extends a function gives none. If it is the first to fail, its failure is shown.
 
 from __future__ import annotations
 
-from typing import Callable, Collection, Dict, List, Optional, Sequence
+from typing import Collection, Dict, List, Optional, Sequence
 
 from ..course.results import LabResult
 from ..course.tasks import Task
 from ..reports import _lead, telling
 
 
-def assess(lab: LabResult, shows_work: Callable[[Task], bool],
-           is_untouched: Callable[[Task], bool], skipped: Collection[str],
+def assess(lab: LabResult, begun: Collection[str], untouched: Collection[str],
            is_final: bool) -> None:
-    """Until `is_final`, only the code counts, and no test is marked."""
+    """The ids in `begun` show work, and those in `untouched` show none. Until
+    `is_final`, no verdict counts, and only skipped steps' tests are marked."""
     steps = telling.required_steps(lab)
-    omitted = [step for step in steps
-               if step.id in skipped and not shows_work(step)]
-    steps = [step for step in steps if step not in omitted]
     failed = _first_failed(lab, steps) if is_final else None
     passed = _passed_before(lab, steps, failed) if failed else []
     later: List[Task] = []
     for step in steps:
-        later = [] if step in passed or shows_work(step) else [*later, step]
+        later = [] if step in passed or step.id in begun else [*later, step]
     if not lab.is_begun:
         later = steps
     evidence = next((at for at, step in enumerate(later)
-                     if not lab.is_begun or is_untouched(step)), None)
+                     if not lab.is_begun or step.id in untouched), None)
     lab.doubtful_step = ""
     if failed and failed in later[:evidence]:
         later = later[later.index(failed) + 1:]
         lab.doubtful_step = "" if evidence is None else failed.label
     if evidence is None:
         later = []
-    lab.unwritten_steps = [step.label for step in omitted + later]
-    _mark_tests(lab, lab.unwritten_steps if is_final else ())
+    lab.unwritten_steps = [*lab.skipped_steps, *(step.label for step in later)]
+    _mark_tests(lab, lab.unwritten_steps if is_final else lab.skipped_steps)
 
 
 def _first_failed(lab: LabResult, steps: Sequence[Task]) -> Optional[Task]:

@@ -38,8 +38,8 @@ class Slips(unittest.TestCase):
 
     def test_an_ignored_cancellation(self) -> None:
         self.assertIn(
-            "actual await_future with a timeout gave OK (expected at this "
-            "point: await_future with a timeout gave RPC_TIMEOUT) ",
+            "expected await_future gives TIMED_OUT if its wait times out "
+            "actual await_future gave OK ",
             self.screen("rpc/0b", WARMUP, "int waited =", "int waited = OK;"))
 
     def test_a_pause_after_the_last_attempt(self) -> None:
