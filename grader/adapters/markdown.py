@@ -41,7 +41,8 @@ def render(view: View) -> str:
         head, _, rest = sentence.partition("\n")
         lines += ["", cell(head)] + (_block(rest) if rest else [])
     for lab in view.result["labs"]:
-        failed = [test for test in lab["tests"] if not common.is_good(test)]
+        failed = [test for test in lab["tests"]
+                  if not (common.is_good(test) or common.is_waiting(test))]
         kept = common.kept_line(lab)
         if failed or kept:
             lines += ["", f"### {cell(lab['title'])}", ""]

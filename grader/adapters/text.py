@@ -39,12 +39,13 @@ def _lab(lab: common.Result, is_adjusted: bool) -> List[str]:
     score = lab["score"] if is_adjusted else points(lab)
     found = [f"{lab['title']}: {score:g} of {most(lab):g} points"]
     for test in lab["tests"]:
-        if not causes.is_kept(test):
+        if not (causes.is_kept(test) or common.is_waiting(test)):
             found.append(f"  {test['score']:>3g}/{common.max_score(test):<3g} "
                          f"{test['name']}: {test['title']}"
                          + " (overridden)" * bool(test.get("overridden")))
             found += [f"          {line}"
                       for line in common.output(test).splitlines()]
+    found += [f"  {line}" for line in common.waiting_lines(lab)]
     safety = scoring.deduction_of(lab)
     if safety.withheld:
         found.append(f"  {-safety.withheld:>3g}     {safety.line()}")
