@@ -11,18 +11,18 @@ import shutil
 import sys
 from typing import Any, Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "selftest" / "support"))
+sys.path.append(str(pathlib.Path(__file__).parents[1] / "selftest/support"))
 
-import step_mutants  # noqa: E402
-import unfinished_labs as labs  # noqa: E402
+import step_mutants  # type: ignore  # noqa: E402
+import unfinished_labs as labs  # type: ignore  # noqa: E402
 from authoring import model  # noqa: E402
 from authoring.c_edits import BadEdit, Files  # noqa: E402
 from authoring.mutation.population import mutants_in  # noqa: E402
 from conclave.bugs import planted  # noqa: E402
 from conclave.course.steps import Step  # noqa: E402
 from conclave.learn.code import definitions  # noqa: E402
-from paths import ROOT  # noqa: E402
-from task_cuts import reference_tasks  # noqa: E402
+from paths import ROOT  # type: ignore  # noqa: E402
+from task_cuts import reference_tasks  # type: ignore  # noqa: E402
 
 KINDS = "core", "elective", "core", "own design", "core"  # in turn
 MAX_DISTANCE = 5  # of the bug's step from the last written one
@@ -63,7 +63,8 @@ def _bugs(step: Step, last: Step, clean: Files, is_model: bool,
                     cuts, last.task.label))
         elif mutants:
             mutant = rng.choice(mutants)
-            yield {**clean, mutant.file: mutant.change.apply(clean[mutant.file])}
+            text = mutant.change.apply(clean[mutant.file])
+            yield {**clean, mutant.file: text}
 
 
 def _faulty(clean: Files, buggy: Files) -> Set[str]:
@@ -86,7 +87,8 @@ def _check(learner: labs.Learner, code: labs.Labs, way: Sequence[Step],
 
 
 def _choose(learner: labs.Learner, kind: str, distance: Optional[int],
-            rng: random.Random) -> Tuple[List[Step], labs.Labs, labs.Labs, Case]:
+            rng: random.Random
+            ) -> Tuple[List[Step], labs.Labs, labs.Labs, Case]:
     """The written steps, the code before the last one and after it, and the
     facts of the bug. `distance` is None for correct code."""
     steps = [step for step, after in zip(labs.route(), labs.route()[1:])
@@ -95,15 +97,18 @@ def _choose(learner: labs.Learner, kind: str, distance: Optional[int],
                           and not step.chapter else "core")]
     while True:
         way = labs.way_to(rng.choice(steps))
-        last, before, clean = way[-1], labs.model_of(way[:-1]), labs.model_of(way)
+        last = way[-1]
+        before, clean = labs.model_of(way[:-1]), labs.model_of(way)
         if len(way) <= max(distance or 0, 1):
             continue
         if kind == "own design":
-            files = _own_design(last.folder, rng, learner.directory / "build/own")
+            files = _own_design(last.folder, rng,
+                                learner.directory / "build/own")
             before[last.folder] = labs.with_stubs(files, way[-2])
             clean[last.folder] = labs.with_stubs(files, last)
             if way[-2].lab != last.lab or clean[last.folder] in (
-                    files, before[last.folder]) or not _check(learner, clean, way, last.lab):
+                    files, before[last.folder]) or \
+                    not _check(learner, clean, way, last.lab):
                 continue
         if distance is None:
             return way, before, clean, {"steps": [], "faulty": []}
@@ -111,20 +116,24 @@ def _choose(learner: labs.Learner, kind: str, distance: Optional[int],
         end = [other for other in way if other.lab == step.lab][-1]
         is_model = kind != "own design" or step.lab != last.lab
         for files in _bugs(step, end, clean[step.folder], is_model, rng):
-            code, faulty = {**clean, step.folder: files}, _faulty(clean[step.folder], files)
+            code = {**clean, step.folder: files}
+            faulty = _faulty(clean[step.folder], files)
             if faulty and step.folder in last.stack and \
                     _check(learner, code, way, step.lab) is False:
-                # Another design's function has the lines of all steps that edit it.
-                names = [other.name for other in way if other is step or not is_model
+                # In another design, all steps that edit a function share it.
+                names = [other.name for other in way if other is step
+                         or not is_model
                          and faulty & {name for _, name in other.task.code}]
-                return way, before, code, {"steps": names, "faulty": sorted(faulty)}
+                return way, before, code, {"steps": names,
+                                           "faulty": sorted(faulty)}
 
 
 def _run(learner: labs.Learner, seed: int, number: int, has_bug: bool) -> Case:
     rng = random.Random(f"{seed}/{has_bug}/{number}")
     kind, has_history = KINDS[number % len(KINDS)], number % 3 != 2
     distance = rng.randint(1, MAX_DISTANCE) if rng.random() < 1 / 3 else 0
-    way, before, code, case = _choose(learner, kind, distance if has_bug else None, rng)
+    way, before, code, case = _choose(
+        learner, kind, distance if has_bug else None, rng)
     learner.forget()
     if has_history:
         learner.arrive(way, before)
@@ -135,8 +144,9 @@ def _run(learner: labs.Learner, seed: int, number: int, has_bug: bool) -> Case:
     if has_history and not has_bug:
         learner.record(way, way[-1:])
     screen, results = learner.grade(way[-1].lab)
-    return {**case, "kind": kind, "has_history": has_history, "last": way[-1].name,
-            "screen": screen, "next": results["labs"][0].get("next_step", {})}
+    return {**case, "kind": kind, "has_history": has_history,
+            "last": way[-1].name, "screen": screen,
+            "next": results["labs"][0].get("next_step", {})}
 
 
 def measure(seed: int, counts: Tuple[int, int], skip: int, out: pathlib.Path,
@@ -147,13 +157,16 @@ def measure(seed: int, counts: Tuple[int, int], skip: int, out: pathlib.Path,
     learner = labs.Learner(out / "workspace")
     for has_bug, count in zip((True, False), counts):
         for number in range(skip, skip + count):
-            path = out / f"{seed}-{'bug' if has_bug else 'correct'}-{number}.json"
+            title = "bug" if has_bug else "correct"
+            path = out / f"{seed}-{title}-{number}.json"
             if not (resumes and path.exists()):
-                path.write_text(json.dumps(_run(learner, seed, number, has_bug)))
+                case = _run(learner, seed, number, has_bug)
+                path.write_text(json.dumps(case))
             case = json.loads(path.read_text())
             path.with_suffix(".txt").write_text(case["screen"])
-            print(f"{path.stem} (up to {case['last']}):", *(
-                name for name, holds in _facts(case).items() if holds), sep="  ", flush=True)
+            facts = [name for name, holds in _facts(case).items() if holds]
+            print(f"{path.stem} (up to {case['last']}): {', '.join(facts)}",
+                  flush=True)
             yield case
 
 
@@ -164,12 +177,16 @@ def _facts(case: Case) -> Dict[str, bool]:
                           screen[screen.rfind("\n  suspects "):])
     # A crash whose line is known has its stack instead of suspects.
     suspects = suspects or re.findall(r"\.c:\d+ in (\w+)\(\)", screen)
-    is_well = not re.search(r"(?m)^(FAILED|CRASHED|TIMEOUT)|fails its check|passed before", screen)
-    facts = {"JSON agrees": named == case["next"].get("name", ""), "called well": is_well}
+    facts = {
+        "JSON agrees": named == case["next"].get("name", ""),
+        "called well": not re.search(
+            r"(?m)^(FAILED|CRASHED|TIMEOUT)|fails its check|passed before",
+            screen)}
     if not case["steps"]:
-        return {**facts, f"in {MAX_LINES} lines": screen.count("\n") <= MAX_LINES}
+        facts[f"in {MAX_LINES} lines"] = screen.count("\n") <= MAX_LINES
+        return facts
     return {**facts, "its step": named in case["steps"],
-            "in three suspects": not set(suspects[:3]).isdisjoint(case["faulty"])}
+            "in three suspects": bool({*suspects[:3]} & {*case["faulty"]})}
 
 
 def table(cases: Sequence[Case]) -> Iterator[str]:
@@ -178,9 +195,11 @@ def table(cases: Sequence[Case]) -> Iterator[str]:
         groups = {title: chosen, "  no history": [
             case for case in chosen if not case["has_history"]]}
         for kind in KINDS:
-            groups[f"  {kind}"] = [case for case in chosen if case["kind"] == kind]
+            groups[f"  {kind}"] = [case for case in chosen
+                                   if case["kind"] == kind]
         for name, group in groups.items():
             facts = list(map(_facts, group))
             if facts:
                 yield f"{name:<14} {len(group):>3} cases: " + ", ".join(
-                    f"{key} {sum(found[key] for found in facts)}" for key in facts[0])
+                    f"{key} {sum(found[key] for found in facts)}"
+                    for key in facts[0])

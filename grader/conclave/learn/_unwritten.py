@@ -3,13 +3,14 @@
 Steps are written in order, so they are those after the last step that shows
 work: an edited new function, or a check that has passed. One of them must
 also give evidence that the lab is unfinished, such as a stub. A step that only
-extends a function gives none. If it is the first to fail, its failure is shown.
+extends a function gives none. If it fails first, its failure is shown.
 """
 
 from __future__ import annotations
 
 from typing import Collection, Dict, List, Optional, Sequence
 
+from ..course import tasks
 from ..course.results import LabResult
 from ..course.tasks import Task
 from ..reports import _lead, telling
@@ -35,12 +36,17 @@ def assess(lab: LabResult, begun: Collection[str], untouched: Collection[str],
         lab.doubtful_step = "" if evidence is None else failed.label
     if evidence is None:
         later = []
+    else:  # A course may grade optional steps, which come last.
+        every = tasks.of_lab(telling.assignment(lab).parent)
+        later = later + [step for step in every
+                         if step.optional and step.id not in begun]
     lab.unwritten_steps = [*lab.skipped_steps, *(step.label for step in later)]
     _mark_tests(lab, lab.unwritten_steps if is_final else lab.skipped_steps)
 
 
 def _first_failed(lab: LabResult, steps: Sequence[Task]) -> Optional[Task]:
-    failed = {_lead.check_of(lab, test) for test in telling.public_failures(lab)}
+    failed = {_lead.check_of(lab, test)
+              for test in telling.public_failures(lab)}
     return next((step for step in steps if step in failed), None)
 
 
@@ -51,7 +57,8 @@ def _passed_before(lab: LabResult, steps: Sequence[Task], failed: Task
     verdicts: Dict[Optional[Task], List[bool]] = {}
     for test in lab.counted.tests:
         if not test.hidden:
-            verdicts.setdefault(_lead.check_of(lab, test), []).append(test.passed)
+            check = _lead.check_of(lab, test)
+            verdicts.setdefault(check, []).append(test.passed)
     found = [step for step in steps[:steps.index(failed)]
              if lab.is_checked or all(verdicts.get(step, [False]))]
     own = verdicts.get(failed, [])

@@ -58,7 +58,8 @@ class LastLines(unittest.TestCase):
             self.assert_leads(
                 lab_of(result("adopts_term", "passed"),
                        result("wins_once", **more)),
-                "count-votes", "{} is the first step with a failed graded test")
+                "count-votes",
+                "{} is the first step with a failed graded test")
 
     def test_a_step_is_the_first_only_if_others_ran_and_passed(self):
         self.assert_leads(lab_of(result("wins_once")), "count-votes",
