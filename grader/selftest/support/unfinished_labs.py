@@ -72,7 +72,8 @@ def model_after(folder: str, label: str) -> Files:
 
 def model_of(steps: Sequence[Step]) -> Labs:
     last = {step.folder: step.task.label for step in steps}
-    return {folder: model_after(folder, label) for folder, label in last.items()}
+    return {folder: model_after(folder, label) for folder,
+            label in last.items()}
 
 
 def with_stubs(files: Files, last: Step) -> Files:
@@ -81,7 +82,8 @@ def with_stubs(files: Files, last: Step) -> Files:
     files = dict(files)
     for task in tasks.of_lab(ROOT / "labs" / last.folder):
         for file, name in task.new_code if task.line > last.task.line else ():
-            skeleton, text = make_skeleton(sources[file], file), files.get(file, "")
+            skeleton = make_skeleton(sources[file], file)
+            text = files.get(file, "")
             own, stub = (functions_in(source).get(name)
                          for source in (text, skeleton))
             if own and stub:
@@ -115,8 +117,9 @@ class Learner:
                 if path.name not in files:
                     path.unlink()
             for name, text in files.items():
-                if not (lab / name).exists() or (lab / name).read_text() != text:
-                    (lab / name).write_text(text)
+                path = lab / name
+                if not path.exists() or path.read_text() != text:
+                    path.write_text(text)
 
     def forget(self) -> None:
         for state in ".history", "build/learn", "build/last-failures":
