@@ -134,7 +134,7 @@ class Learner:
                 opened and opened.id]))
 
     def arrive(self, way: Sequence[Step], before: Labs) -> None:
-        """Leaves the history of a student who has just opened the last step."""
+        """Leaves the history of a student who has opened the last step."""
         self.forget()
         self.write(before)
         last = {step.lab: step for step in way[:-1]}
@@ -143,9 +143,11 @@ class Learner:
     def run(self, *command: str, **variables: str) -> Tuple[int, str]:
         """The exit status, and what stays on a terminal of 100 by 40."""
         master, slave = os.openpty()
-        fcntl.ioctl(slave, termios.TIOCSWINSZ, struct.pack("4H", 40, 100, 0, 0))
+        fcntl.ioctl(slave, termios.TIOCSWINSZ,
+                    struct.pack("4H", 40, 100, 0, 0))
         process = subprocess.Popen(
-            command, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=slave,
+            command, cwd=self.directory, stdin=subprocess.DEVNULL,
+            stdout=slave,
             stderr=slave, env={**self._environment, **variables})
         os.close(slave)
         output = b""
@@ -163,7 +165,8 @@ class Learner:
         path = self.directory / "build" / "result.json"
         path.parent.mkdir(exist_ok=True)
         path.unlink(missing_ok=True)
-        _, screen = self.run("grader/grade", *names, "--world=sim", "--seeds=2",
+        _, screen = self.run("grader/grade", *names, "--world=sim",
+                             "--seeds=2",
                              f"--json={path}")
         assert path.exists() and "Traceback" not in screen, screen
         return screen, json.loads(path.read_text())
