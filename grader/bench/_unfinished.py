@@ -175,6 +175,8 @@ def _facts(case: Case) -> Dict[str, bool]:
     named = "".join(re.findall(r"(?m)^Next: (\w+/[\w-]+)", screen))
     suspects = re.findall(r"(?m)^(?:  suspects)? +\S+\.c:\d+  (\w+)$",
                           screen[screen.rfind("\n  suspects "):])
+    # An earlier lab's failure has a short report.
+    suspects = suspects or re.findall(r"(\w+)\s+\(\w+\.c:\d+\)", screen)
     # A crash whose line is known has its stack instead of suspects.
     suspects = suspects or re.findall(r"\.c:\d+ in (\w+)\(\)", screen)
     facts = {

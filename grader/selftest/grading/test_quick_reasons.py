@@ -62,11 +62,9 @@ class QuickReasons(Planted):
         tests = ["--world=sim", *(f"--only=election/{name}" for name in (
             "one_vote_a_term", "old_term_refused", "two_ask_at_once",
             "vote_for_node_zero"))]
-        ended = r"\nCRASHED +\d"
         text = self.local(*tests)
         self.assertEqual(text.count("\nCRASHED  "), 3, text)
-        self.assertRegex(
-            text, rf"{ended}.*\n +expected: .*\n +actual: .*(?s:.*){ended}")
+        self.assertEqual(text.count("\n  expected "), 1, text)
         self.assertRegex(text,
                          "\nIncomplete score.*--keep-going.*\n(.*\n)?Next: "
                          ".*\nRun: make learn .*$")
