@@ -1,0 +1,4 @@
+flow.below := rpc
+flow.app := apps/19-flow/*.c apps/messages/*.c
+flow.seconds := 10
+flow.teaches := Channels, streaming calls and backpressure.

@@ -1,0 +1,130 @@
+"""Part A: channels."""
+
+from typing import List, Union
+
+from conclave import Cluster, test
+
+from ._channel import NODE, Channel
+from ._journal import Journal, order, step
+from ._memory import check_no_growth, heaps
+
+_SIM = ("sim",)
+
+
+@test("A channel keeps its order and its capacity", part="A", points=2, nodes=1,
+      rule=step("bound-channel"))
+async def bounded_channel(c: Cluster) -> None:
+    """One producer and one consumer take the lead in turn."""
+    journal = Journal(c, NODE)
+    for number, capacity in enumerate([3, 1, 1024]):
+        channel = await Channel.make(c, journal, number, capacity)
+        await channel.produce(capacity + 7)
+        await channel.consume(2)
+        await channel.consume(capacity + 9)
+        await channel.produce(capacity + 4)
+        await channel.finish()
+
+
+@test("A channel keeps no old item, and appends to the receiver's buffer", part="A",
+      points=1, nodes=1, worlds=_SIM, needs="bounded_channel",
+      rule=step("bound-channel"))
+async def channel_memory(c: Cluster) -> None:
+    """The heap is measured after 1,100 items, and after 1,100 more."""
+    channel = await Channel.make(c, Journal(c, NODE), 0, 4)
+    await channel.consume(1100)
+    await channel.produce(1100, bytes=1024)
+    before = await heaps(c)
+    await channel.consume(1100)
+    await channel.produce(1100, bytes=1024)
+    await check_no_growth(c, before, "1,100 more items")
+    await order(c, NODE, "SEND", 0, "item")
+    reply = await c.cmd(NODE, "RECEIVE", 0, "old ")
+    c.check(reply == b"old item", 'a receive appends "item" to a buffer that holds "old "',
+            f"the result is {reply!r}", rule="labs/19-flow/chan.h")
+    await channel.finish()
+
+
+@test("Senders and receivers are served in the order of their calls", part="A",
+      points=2, nodes=1, needs="bounded_channel", rule=step("take-turns"))
+async def fan_in_and_out(c: Cluster) -> None:
+    """A busy coroutine competes with others that wait behind it, one of which is
+    cancelled."""
+    journal = Journal(c, NODE)
+    channel = await Channel.make(c, journal, 0, 2)
+    await channel.produce(6, bytes=16)
+    await channel.batch("send", "send", "send")
+    await channel.batch(*channel.waiting[1:2], "receive", "send")
+    await channel.consume(9)
+    await channel.finish()
+
+    channel = await Channel.make(c, journal, 1, 8)
+    await channel.consume(4)
+    await channel.batch("receive", "receive", "receive")
+    await channel.batch(*channel.waiting[1:2], "send", "receive")
+    await channel.produce(7, bytes=16)
+    await channel.finish()
+
+
+def _actions(c: Cluster, channel: Channel, favorite: str) -> List[Union[str, int]]:
+    """Cancels mostly the calls whose turn is next."""
+    actions: List[Union[str, int]] = []
+    for _ in range(c.rng.randint(1, 5)):
+        action = c.rng.choice(["send", "receive", favorite, "cancel", "yield"])
+        if action != "cancel":
+            actions.append(action)
+        elif channel.waiting:
+            actions.append(c.rng.choice(channel.waiting[:c.rng.choice([1, 2, 9])]))
+    return actions or [favorite]
+
+
+async def race(c: Cluster, closes: bool) -> None:
+    """Each command starts a few random calls and cancellations at once."""
+    journal = Journal(c, NODE)
+    for number in range(12 if closes else 4):
+        channel = await Channel.make(c, journal, number, c.rng.choice([1, 1, 2, 3]))
+        for _ in range(1 if closes else 4):
+            favorite, other = c.rng.sample(["send", "receive"], 2)
+            await channel.batch(*[favorite] * c.rng.randint(2, 6))
+            for _ in range(c.rng.randint(0, 1) if closes else 3):
+                await channel.batch(*_actions(c, channel, other))
+            if c.rng.random() < 0.3:
+                job = channel.produce if other == "send" else channel.consume
+                await job(2, timeout=0)
+        if closes:
+            actions = _actions(c, channel, other)
+            actions.insert(c.rng.randint(0, len(actions)), "close")
+            await channel.batch(*actions)
+            await channel.batch(*_actions(c, channel, other), "close", "send")
+        await channel.finish()
+
+
+@test("A cancelled call leaves no trace, whenever its token fires", part="A", points=1,
+      nodes=1, worlds=_SIM, seeds=6, needs="bounded_channel", rule=step("take-turns"))
+async def random_turns(c: Cluster) -> None:
+    """Random sends, receives and cancellations start at the same moment."""
+    await race(c, closes=False)
+
+
+@test("Closing a channel wakes every waiter, and keeps the items", part="A", points=2,
+      nodes=1, needs="bounded_channel", rule=step("close-channel"))
+async def closed_channel(c: Cluster) -> None:
+    """A full channel is closed while senders wait, and an empty one while
+    receivers wait."""
+    journal = Journal(c, NODE)
+    channel = await Channel.make(c, journal, 0, 2)
+    await channel.batch(*["send"] * 5)
+    for action in "close", "receive", "send", "close", "receive", "receive", "receive":
+        await channel.batch(action)
+    await channel.finish()
+
+    channel = await Channel.make(c, journal, 1, 2)
+    await channel.batch(*["receive"] * 3)
+    await channel.batch("close")
+    await channel.finish()
+
+
+@test("A close loses no item, whatever happens at the same moment", part="A", points=1,
+      nodes=1, worlds=_SIM, seeds=6, needs="closed_channel", rule=step("close-channel"))
+async def random_channel(c: Cluster) -> None:
+    """A close runs amid random sends, receives and cancellations."""
+    await race(c, closes=True)

@@ -1,0 +1,189 @@
+"""Part B: streaming calls with flow control, on links without faults."""
+
+from conclave import Cluster, test
+
+from ._flows import Flows
+from ._journal import is_simulated, order, step
+from ._memory import check_no_growth, heaps
+from ._random import IDS, PROMPT_MS, PROMPT_WINDOW, Applications, slow_links
+
+_SIM = ("sim",)
+
+
+@test("A flow carries items in both directions", part="B", points=2, nodes=2,
+      rule=step("stream-items"))
+async def both_directions(c: Cluster) -> None:
+    """On one flow the acceptor sends first. On another, the opener sends at once."""
+    async with Flows(c) as flows:
+        flow = await flows.open(1, 2, window=64)
+        for count in 1, 20:
+            await flows.carries(flow.acceptor, count)
+            await flows.carries(flow.opener, count)
+        flow = await flows.open(2, 1, window=64, waits=False)
+        await flows.carries(flow.opener, 20)
+        await flows.carries(flow.acceptor, 20)
+
+
+@test("A node keeps its flows apart", part="B", points=1, ids=IDS,
+      needs="both_directions", rule=step("stream-items"))
+async def many_flows(c: Cluster) -> None:
+    """Node 15 has 32 flows, opened by itself and by two peers. Some have equal
+    labels, and some labels need all 32 bits."""
+    async with Flows(c) as flows:
+        pairs = [(0, 15), (15, 0), (7, 15), (0, 15), (15, 7), (15, 0)]
+        for node, peer in pairs:
+            await flows.open(node, peer, window=256, label=0)
+        while (number := len(flows.all)) < 32:
+            await flows.open(*c.rng.choice(pairs), window=c.rng.choice([4, 256]),
+                             label=2 ** 32 - 32 + number, waits=False)
+        ends = [end for flow in flows.all for end in flow.ends]
+        with c.story.quiet():
+            for end in ends:
+                await flows.produce(end, 3, bytes=16)
+            for end in ends:
+                await flows.consume(end, 3)
+        c.note("every end sends 3 items, and takes 3")
+        await flows.until(lambda: all(end.taken == 3 for end in ends),
+                          "every end has taken 3 items")
+        end = flows.all[0].opener
+        await order(c, end.node, "SEND", end.number, "item")
+        reply = await c.cmd(end.other.node, "RECEIVE", end.other.number, "old ")
+        c.check(reply == b"old item" or not is_simulated(c) and reply == "RPC_TIMEOUT",
+                'a receive appends "item" to a buffer that holds "old "',
+                f"the result is {reply!r}", rule="labs/19-flow/flow.h")
+
+
+@test("A producer stays one window ahead of a slow consumer", part="B", points=3, nodes=2,
+      needs="both_directions", rule=step("grant-credit"))
+async def slow_consumer(c: Cluster) -> None:
+    """The consumer takes a few items at a time, and stops in between."""
+    async with Flows(c) as flows:
+        for window, producer in (8, 1), (1, 2), (5, 2), (256, 1):
+            end = (await flows.open(1, 2, window)).at(producer)
+            await flows.produce(end, 2 * window + 10)
+            await flows.fills(end)
+            for count in 1, window + 3:
+                total = end.other.taken + count
+                await flows.consume(end.other, count)
+                await flows.takes(end.other, total)
+                await flows.fills(end)
+
+
+@test("A cancelled call neither moves an item nor changes the credit", part="B", points=2,
+      nodes=2, worlds=_SIM, needs="slow_consumer", rule=step("grant-credit"))
+async def cancelled_calls(c: Cluster) -> None:
+    """At each end, waiting calls time out or are cancelled, and some calls start
+    with a token that has fired. Then the flow is used again."""
+    async with Flows(c, is_about_cancelling=True) as flows:
+        await slow_links(flows)
+        flow = await flows.open(1, 2, window=3)
+        for end in flow.ends:
+            await flows.consume(end.other, 1, timeout=5)
+            await flows.idle(700)
+            await order(c, end.other.node, "HALT")
+            await flows.produce(end, 6, timeout=5, bytes=16)
+            await flows.fills(end)
+            await flows.idle(700)
+            await order(c, end.node, "HALT")
+            await flows.idle(700)
+            await flows.consume(end.other, 23, timeout=0, pause=30, burst=4)
+            await flows.takes(end.other, 3)
+            await flows.produce(end, 30, timeout=0, bytes=16)
+            await flows.takes(end.other, 23)
+            await flows.fills(end)
+            await order(c, end.node, "HALT")
+            await flows.carries(end, 5)
+
+
+@test("A full window delays nothing else", part="B", points=1, nodes=2,
+      needs="slow_consumer", rule=step("grant-credit"))
+async def independent_flows(c: Cluster) -> None:
+    """Five windows of 256 large items are full, and their consumers take nothing."""
+    async with Flows(c) as flows:
+        for opener, peer in (1, 2), (2, 1), (1, 2), (1, 2), (2, 1):
+            flow = await flows.open(opener, peer, window=256)
+            await flows.produce(flow.at(1), 260, bytes=1024)
+        for flow in flows.all:
+            await flows.fills(flow.at(1))
+        for flow in flows.all[:2]:
+            await flows.carries(flow.at(2), 270, bytes=16)
+        flow = await flows.open(1, 2, window=4)
+        for end in flow.ends:
+            await flows.carries(end, 20)
+
+
+@test("A flow carries many items per round trip", part="B", points=2, nodes=2, worlds=_SIM,
+      needs="slow_consumer", rule=step("fill-link"))
+async def long_link(c: Cluster) -> str:
+    """A round trip takes 50 ms. Each direction carries 2,000 items."""
+    async with Flows(c) as flows:
+        await slow_links(flows)
+        flow = await flows.open(1, 2, window=64)
+        for end, size in (flow.acceptor, 1024), (flow.opener, 100):
+            began_ms = c.now_ms()
+            await flows.produce(end, 2000, bytes=size)
+            await flows.consume(end.other, 2000)
+            await flows.until(lambda: end.other.taken == 2000 or c.now_ms() > began_ms + 12_000,
+                              "the items arrive", flow, quiet=True)
+            times = [call.ended_ms - began_ms for call in end.other.queue.receives.done]
+            count = sum(ms <= 12_000 for ms in times)
+            c.check(count == 2000, f"node {end.other.node} takes 2,000 items within 12 s",
+                    f"it took {count}", hint="Count the items that travel in one round "
+                    "trip, and the credit that returns in one.")
+    return f"{2000_000 / times[-1]:,.0f} items per second; the window allows 1,280"
+
+
+async def check_quiet(flows: Flows, state: str) -> None:
+    await flows.idle(1000)
+    frames = await flows.traffic(10_000)
+    count = len(frames) / 10 / len(flows.all)
+    size = sum(frame.size for frame in frames) / 10 / len(flows.all)
+    flows.c.check(count <= 50 and size <= 10_000,
+                  f"while {state}, a flow causes at most 50 requests and replies, and 10,000 "
+                  "bytes, per second", f"it caused {count:.0f}, and {size:,.0f} bytes",
+                  rule=step("fill-link"))
+
+
+@test("A flow is nearly silent while no item moves", part="B", points=1, nodes=2,
+      worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
+async def quiet_flows(c: Cluster) -> None:
+    """The flow is unused, then its consumers wait, and then its producers do."""
+    async with Flows(c) as flows:
+        flow = await flows.open(1, 2, window=64)
+        await check_quiet(flows, "it is unused")
+        for end in flow.ends:
+            await flows.consume(end, 5)
+        await check_quiet(flows, "both consumers wait")
+        for end in flow.ends:
+            await flows.produce(end, 80, bytes=1024)
+            await flows.takes(end.other, 5)
+            await flows.fills(end)
+        await check_quiet(flows, "both windows are full")
+
+
+@test("A flow does not keep the items that it has carried", part="B", points=1, nodes=2,
+      worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
+async def flow_memory(c: Cluster) -> None:
+    """The heaps are measured after 1,100 items each way, and after 800 more."""
+    async with Flows(c) as flows:
+        flow = await flows.open(1, 2, window=16)
+        for end in flow.ends:
+            await flows.carries(end, 1100, bytes=1024)
+        before = await heaps(c)
+        for end in flow.ends:
+            await flows.carries(end, 800, bytes=1024)
+        await check_no_growth(c, before, "800 more items each way")
+
+
+@test("Items and credit travel promptly, whatever the applications do", part="B", points=1,
+      ids=IDS, worlds=_SIM, seeds=5, needs="slow_consumer", rule=step("fill-link"))
+async def random_applications(c: Cluster) -> None:
+    """Six flows have random windows, sizes, bursts, pauses and timeouts. A round
+    trip takes 50 ms."""
+    async with Flows(c) as flows:
+        await slow_links(flows)
+        applications = Applications(flows, closes=False)
+        await applications.open_several(6)
+        await applications.finish()
+        flows.check_delays([flow for flow in flows.all if flow.window <= PROMPT_WINDOW],
+                           PROMPT_MS)
