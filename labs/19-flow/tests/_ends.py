@@ -14,7 +14,8 @@ from conclave import TOLERANCE_MS, Cluster
 from ._journal import (CLOSED, OK, UNREACHABLE, Call, Queue, describe_item,
                        is_simulated, name_of, seconds, step)
 
-FAILS_WITHIN_MS = 15_000
+NOTICES_WITHIN_MS = 5000
+FAILS_WITHIN_MS = 10_000 + NOTICES_WITHIN_MS
 
 
 @dataclass(eq=False)

@@ -14,8 +14,8 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple
 
 from conclave import Cluster, Failure, Frame, Patience, Table
 
-from ._ends import (FAILS_WITHIN_MS, End, Flow, check_deadline, check_result,
-                    check_safety, delays)
+from ._ends import (FAILS_WITHIN_MS, NOTICES_WITHIN_MS, End, Flow, check_deadline,
+                    check_result, check_safety, delays)
 from ._journal import (CLOSED, OK, UNREACHABLE, Accept, Call, Journal, Queue,
                        check_cancellation, is_simulated, order, seconds)
 
@@ -239,7 +239,7 @@ class Flows:
             self._check_times(end, call, call.ended_ms)
             if call.outcome == UNREACHABLE:
                 why = f"a {call.side.verb} at {end} returned RPC_UNREACHABLE"
-                end.doom(call.ended_ms, why)
+                end.doom(call.ended_ms + NOTICES_WITHIN_MS, why)
                 end.other.doom(call.ended_ms + self.transit_ms + FAILS_WITHIN_MS, why)
         for queue, end in self._ends.items():
             for call in *queue.sends.waiting.values(), *queue.receives.waiting.values():

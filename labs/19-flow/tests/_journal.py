@@ -132,11 +132,11 @@ class Journal:
         remaining = 1
         while remaining:
             self.read_ms = self._c.now_ms()
-            wall_us, remaining, data = await self._c.cmd(self._node, "EVENTS",
+            now_us, remaining, data = await self._c.cmd(self._node, "EVENTS",
                                                          quiet=True)
             if self._offset_ms is None:
                 middle_ms = (self.read_ms + self._c.now_ms()) / 2
-                self._offset_ms = wall_us / 1000 - middle_ms
+                self._offset_ms = now_us / 1000 - middle_ms
             for *event, at_us, size, digest in _EVENT.iter_unpack(data):
                 self._position += 1
                 moment = Moment(self._position, at_us / 1000 - self._offset_ms)

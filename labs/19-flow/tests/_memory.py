@@ -1,4 +1,4 @@
-"""Checks that a simulated node's heap does not grow."""
+"""Long runs, in which a simulated node's heap must not grow."""
 
 from __future__ import annotations
 
@@ -6,13 +6,46 @@ from typing import Dict, NamedTuple
 
 from conclave import Cluster
 
+from ._journal import order
+
 _SPARE_BLOCKS = 25
 _SPARE_BYTES = 300_000
+_ROUND_ITEMS = 4000
+_MAX_FRAMES = 8000
+_MAX_MS = 60_000
 
 
 class Heap(NamedTuple):
     blocks: int
     peak_bytes: int
+
+
+async def _taken(c: Cluster, node: int) -> int:
+    (*_, taken, _), = await c.cmd(node, "QUEUES", quiet=True)
+    return int(taken)
+
+
+async def fast_forward(c: Cluster, producer: int, consumer: int) -> int:
+    """Moves up to 64,000 items through the nodes' only queue, which is at rest. That
+    brings a count near 2^16. They are not recorded, and a design that needs much
+    time or many messages gets fewer. Returns their number."""
+    before, began_ms, frames = await _taken(c, consumer), c.now_ms(), len(c.frames)
+    count = 0
+    for node in producer, consumer:
+        await order(c, node, "NOEVENTS", quiet=True)
+    while count < 64_000 and c.now_ms() < began_ms + _MAX_MS \
+            and len(c.frames) < frames + _MAX_FRAMES:
+        await order(c, producer, "PRODUCE", 0, _ROUND_ITEMS, quiet=True, bytes=1)
+        await order(c, consumer, "CONSUME", 0, _ROUND_ITEMS, quiet=True)
+        count += _ROUND_ITEMS
+        while (taken := await _taken(c, consumer)) < before + count:
+            async def has_advanced() -> bool:
+                return await _taken(c, consumer) > taken
+
+            with c.story.quiet():
+                await c.until(has_advanced, f"node {consumer} takes item {taken + 1}")
+    c.note(f"node {consumer} takes {count:,} more items, which the table omits")
+    return count
 
 
 async def heaps(c: Cluster) -> Dict[int, Heap]:

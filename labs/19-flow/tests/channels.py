@@ -6,7 +6,7 @@ from conclave import Cluster, test
 
 from ._channel import NODE, Channel
 from ._journal import Journal, order, step
-from ._memory import check_no_growth, heaps
+from ._memory import check_no_growth, fast_forward, heaps
 
 _SIM = ("sim",)
 
@@ -29,14 +29,16 @@ async def bounded_channel(c: Cluster) -> None:
       points=1, nodes=1, worlds=_SIM, needs="bounded_channel",
       rule=step("bound-channel"))
 async def channel_memory(c: Cluster) -> None:
-    """The heap is measured after 1,100 items, and after 1,100 more."""
-    channel = await Channel.make(c, Journal(c, NODE), 0, 4)
+    """The heap is measured after 1,100 items, and after 66,000."""
+    channel = await Channel.make(c, Journal(c, NODE), 0, 7)
     await channel.consume(1100)
     await channel.produce(1100, bytes=1024)
     before = await heaps(c)
-    await channel.consume(1100)
-    await channel.produce(1100, bytes=1024)
-    await check_no_growth(c, before, "1,100 more items")
+    await fast_forward(c, NODE, NODE)
+    await channel.check()
+    await channel.produce(900, bytes=1024)
+    await channel.consume(900)
+    await check_no_growth(c, before, "the items that a channel has carried")
     await order(c, NODE, "SEND", 0, "item")
     reply = await c.cmd(NODE, "RECEIVE", 0, "old ")
     c.check(reply == b"old item", 'a receive appends "item" to a buffer that holds "old "',
@@ -47,22 +49,22 @@ async def channel_memory(c: Cluster) -> None:
 @test("Senders and receivers are served in the order of their calls", part="A",
       points=2, nodes=1, needs="bounded_channel", rule=step("take-turns"))
 async def fan_in_and_out(c: Cluster) -> None:
-    """A busy coroutine competes with others that wait behind it, one of which is
-    cancelled."""
+    """In a full and in an empty channel, a busy coroutine competes with others that
+    wait behind it. Some calls are cancelled just before or after their turn comes."""
     journal = Journal(c, NODE)
-    channel = await Channel.make(c, journal, 0, 2)
-    await channel.produce(6, bytes=16)
-    await channel.batch("send", "send", "send")
-    await channel.batch(*channel.waiting[1:2], "receive", "send")
-    await channel.consume(9)
-    await channel.finish()
-
-    channel = await Channel.make(c, journal, 1, 8)
-    await channel.consume(4)
-    await channel.batch("receive", "receive", "receive")
-    await channel.batch(*channel.waiting[1:2], "send", "receive")
-    await channel.produce(7, bytes=16)
-    await channel.finish()
+    full, empty = [await Channel.make(c, journal, number, 2) for number in range(2)]
+    await full.produce(8, bytes=16)
+    await empty.consume(6)
+    lines = (full, "send", "receive"), (empty, "receive", "send")
+    for channel, waits, serves in lines:
+        await channel.batch(*[waits] * 6)
+        await channel.batch(*channel.waiting[3:4], serves, waits)
+        await channel.batch(*channel.waiting[:1], serves)
+        await channel.batch(serves, *channel.waiting[:1])
+    await full.consume(12)
+    await empty.produce(10, bytes=16)
+    for channel in full, empty:
+        await channel.finish()
 
 
 def _actions(c: Cluster, channel: Channel, favorite: str) -> List[Union[str, int]]:
@@ -109,7 +111,7 @@ async def random_turns(c: Cluster) -> None:
       nodes=1, needs="bounded_channel", rule=step("close-channel"))
 async def closed_channel(c: Cluster) -> None:
     """A full channel is closed while senders wait, and an empty one while
-    receivers wait."""
+    receivers wait. Then a close comes between two calls that serve a waiter."""
     journal = Journal(c, NODE)
     channel = await Channel.make(c, journal, 0, 2)
     await channel.batch(*["send"] * 5)
@@ -121,6 +123,12 @@ async def closed_channel(c: Cluster) -> None:
     await channel.batch(*["receive"] * 3)
     await channel.batch("close")
     await channel.finish()
+
+    for number, (waits, serves) in enumerate([("send", "receive"), ("receive", "send")], 2):
+        channel = await Channel.make(c, journal, number, 1)
+        await channel.batch(*[waits] * 4)
+        await channel.batch(serves, "close", serves)
+        await channel.finish()
 
 
 @test("A close loses no item, whatever happens at the same moment", part="A", points=1,

@@ -2,9 +2,10 @@
 
 from conclave import Cluster, test
 
+from ._ends import End
 from ._flows import Flows
 from ._journal import is_simulated, order, step
-from ._memory import check_no_growth, heaps
+from ._memory import check_no_growth, fast_forward, heaps
 from ._random import IDS, PROMPT_MS, PROMPT_WINDOW, Applications, slow_links
 
 _SIM = ("sim",)
@@ -53,7 +54,7 @@ async def many_flows(c: Cluster) -> None:
                 f"the result is {reply!r}", rule="labs/19-flow/flow.h")
 
 
-@test("A producer stays one window ahead of a slow consumer", part="B", points=3, nodes=2,
+@test("A producer stays one window ahead of a slow consumer", part="B", points=2, nodes=2,
       needs="both_directions", rule=step("grant-credit"))
 async def slow_consumer(c: Cluster) -> None:
     """The consumer takes a few items at a time, and stops in between."""
@@ -101,15 +102,37 @@ async def independent_flows(c: Cluster) -> None:
     """Five windows of 256 large items are full, and their consumers take nothing."""
     async with Flows(c) as flows:
         for opener, peer in (1, 2), (2, 1), (1, 2), (1, 2), (2, 1):
-            flow = await flows.open(opener, peer, window=256)
+            await flows.open(opener, peer, window=256)
+        await slow_links(flows)
+        for flow in flows.all:
             await flows.produce(flow.at(1), 260, bytes=1024)
         for flow in flows.all:
             await flows.fills(flow.at(1))
         for flow in flows.all[:2]:
-            await flows.carries(flow.at(2), 270, bytes=16)
+            await flows.carries(flow.at(2), 20, bytes=16)
         flow = await flows.open(1, 2, window=4)
         for end in flow.ends:
             await flows.carries(end, 20)
+        await c.heal()
+        await flows.consume(flows.all[4].at(2), 260)
+        await flows.takes(flows.all[4].at(2), 260)
+
+
+async def check_rate(flows: Flows, end: End, size: int) -> float:
+    """For a direction at rest, with a window of 64. Returns its items per second."""
+    c, consumer = flows.c, end.other
+    began_ms, before = c.now_ms(), consumer.taken
+    await flows.produce(end, 2000, bytes=size)
+    await flows.consume(consumer, 2000)
+    await flows.until(lambda: consumer.taken == before + 2000 or c.now_ms() > began_ms + 12_000,
+                      "the items arrive", end.flow, quiet=True)
+    times = [call.ended_ms - began_ms for call in consumer.queue.receives.done[before:]]
+    count = sum(ms <= 12_000 for ms in times)
+    c.check(count == 2000, f"node {consumer.node} takes 2,000 items within 12 s",
+            f"it took {count}", rule=step("fill-link"),
+            hint="Count the items that travel in one round trip, and the credit that "
+            "returns in one.")
+    return 2000_000 / times[-1]
 
 
 @test("A flow carries many items per round trip", part="B", points=2, nodes=2, worlds=_SIM,
@@ -119,18 +142,9 @@ async def long_link(c: Cluster) -> str:
     async with Flows(c) as flows:
         await slow_links(flows)
         flow = await flows.open(1, 2, window=64)
-        for end, size in (flow.acceptor, 1024), (flow.opener, 100):
-            began_ms = c.now_ms()
-            await flows.produce(end, 2000, bytes=size)
-            await flows.consume(end.other, 2000)
-            await flows.until(lambda: end.other.taken == 2000 or c.now_ms() > began_ms + 12_000,
-                              "the items arrive", flow, quiet=True)
-            times = [call.ended_ms - began_ms for call in end.other.queue.receives.done]
-            count = sum(ms <= 12_000 for ms in times)
-            c.check(count == 2000, f"node {end.other.node} takes 2,000 items within 12 s",
-                    f"it took {count}", hint="Count the items that travel in one round "
-                    "trip, and the credit that returns in one.")
-    return f"{2000_000 / times[-1]:,.0f} items per second; the window allows 1,280"
+        await check_rate(flows, flow.acceptor, size=1024)
+        rate = await check_rate(flows, flow.opener, size=100)
+    return f"{rate:,.0f} items per second; the window allows 1,280"
 
 
 async def check_quiet(flows: Flows, state: str) -> None:
@@ -164,15 +178,37 @@ async def quiet_flows(c: Cluster) -> None:
 @test("A flow does not keep the items that it has carried", part="B", points=1, nodes=2,
       worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
 async def flow_memory(c: Cluster) -> None:
-    """The heaps are measured after 1,100 items each way, and after 800 more."""
+    """The heaps are measured after 1,100 items each way, and after up to 66,000."""
     async with Flows(c) as flows:
-        flow = await flows.open(1, 2, window=16)
+        flow = await flows.open(1, 2, window=200)
         for end in flow.ends:
             await flows.carries(end, 1100, bytes=1024)
         before = await heaps(c)
+        await fast_forward(c, 1, 2)
+        await flows.check()
         for end in flow.ends:
-            await flows.carries(end, 800, bytes=1024)
-        await check_no_growth(c, before, "800 more items each way")
+            await flows.carries(end, 900, bytes=1024)
+        await check_no_growth(c, before, "the items that a flow has carried")
+
+
+@test("A single item, and the credit for one, travel at once", part="B", points=1, nodes=2,
+      worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
+async def prompt_delivery(c: Cluster) -> None:
+    """A round trip takes 50 ms. Single items are sent to a waiting consumer, and
+    then taken from a full window, at short and at long intervals."""
+    async with Flows(c) as flows:
+        await slow_links(flows)
+        flow = await flows.open(1, 2, window=PROMPT_WINDOW)
+        for end in flow.ends:
+            for pause_ms in 20, 1370:
+                await flows.carries(end, 4, pause=pause_ms, bytes=16)
+            await flows.produce(end, 2 * PROMPT_WINDOW, bytes=16)
+            await flows.fills(end)
+            for pause_ms in 20, 1370:
+                await flows.consume(end.other, 4, pause=pause_ms)
+            await flows.sends(end, 8 + 2 * PROMPT_WINDOW)
+        await flows.check_all()
+        flows.check_delays([flow], PROMPT_MS)
 
 
 @test("Items and credit travel promptly, whatever the applications do", part="B", points=1,

@@ -32,6 +32,9 @@ async def upload_then_answer(c: Cluster) -> None:
             await flows.idle(300)
             await flows.consume(server, ALL)
             await flows.gets_closed(server)
+            await flows.consume(server, 1)
+            await flows.until(lambda: len(server.queue.receives.failed) == 2,
+                              f"another receive at {server} returns CLOSED", server.flow)
             await flows.consume(client, ALL)
             await flows.produce(server, 20)
             await flows.takes(client, 20)
@@ -147,10 +150,10 @@ async def _check_failed(flows: Flows, ends: List[End]) -> None:
 
 
 @test("A flow outlives an idle application and a short cut", part="D", points=2, nodes=2,
-      worlds=_SIM, seeds=3, wraps_ms=20_000, needs="upload_then_answer",
+      worlds=_SIM, seeds=5, wraps_ms=20_000, needs="upload_then_answer",
       rule=step("detect-silence"))
 async def slow_is_not_dead(c: Cluster) -> None:
-    """For a minute, flows are unused, full or half closed. The link is cut for five
+    """For up to two minutes, flows are unused, full or half closed. The link is cut for five
     seconds, three times, and a flow is opened during each cut. Only then does node 2 crash."""
     async with Flows(c) as flows:
         ends = [(await flows.open(opener, peer, window=4)).at(1)
@@ -158,7 +161,8 @@ async def slow_is_not_dead(c: Cluster) -> None:
         await flows.produce(ends[1], 6)
         await flows.close(ends[2])
         await flows.close(ends[3].other)
-        await flows.idle(25_000)
+        await c.jump_wall(1, 3_600_000)
+        await flows.idle(125_000 if c.seed % 5 == 1 else 25_000)
         for frm, to in (1, 2), (2, 1), ("*", "*"):
             await c.link(frm, to, cut=1)
             flow = await flows.open(1, 2, window=4, waits=False)
@@ -171,6 +175,7 @@ async def slow_is_not_dead(c: Cluster) -> None:
         for end in *ends[0].flow.ends, ends[1].other, ends[2].other, ends[3]:
             await flows.carries(end, 6)
         await flows.crash(2)
+        await c.jump_wall(1, -7_200_000)
         await flows.consume(ends[0], 1)
         await flows.until(lambda: ends[0].has_ended, f"{ends[0]} fails")
 
@@ -199,26 +204,31 @@ async def crashed_peer(c: Cluster) -> None:
 
 
 @test("A cut flow fails at both ends, neither early nor as a clean end", part="D", points=2,
-      nodes=2, worlds=_SIM, seeds=3, wraps_ms=6000, needs="upload_then_answer",
+      nodes=2, worlds=_SIM, seeds=5, wraps_ms=6000, needs="upload_then_answer",
       rule=step("detect-silence"))
 async def silent_peer(c: Cluster) -> None:
-    """The link to node 1 is cut, and in one of three seeds the link from it too. Node 2
-    then sends a last item and closes. In two of three seeds, the link returns after
-    node 1's ends have failed."""
+    """The link to node 1 is cut, and in one of three seeds the link from it too. Just
+    before and after that, node 2 sends its last items and closes. In two of three
+    seeds, the link returns after node 1's ends have failed."""
     async with Flows(c) as flows:
         ends = await _open_in_every_state(flows, 1, 2)
         busy = await flows.open(1, 2, window=4)
         for end in busy.ends:
             await flows.produce(end, 100, pause=100, bytes=16)
             await flows.consume(end, ALL)
+        torn = [await flows.open(*c.rng.sample(c.ids, 2), window) for window in (256, 8) * 2]
         await flows.idle(c.rng.uniform(2000, 3000))
+        await flows.set_links(delay_ms=25, loss=c.rng.choice([0, 0.3]))
+        for flow in torn:
+            await flows.produce(flow.at(2), flow.window, bytes=1024, close=0)
+        await c.sleep(c.rng.uniform(10, 120))
         is_both_ways = c.seed % 3 == 0
         await flows.cut_for_good(2, 1, is_both_ways)
         if is_both_ways:
             for end in busy.ends:
                 end.may_fail_ms += _EARLIEST_FAILURE_MS
         await flows.produce(ends[4].other, 1, close=0)
-        await _check_failed(flows, [*ends, busy.opener])
+        await _check_failed(flows, [*ends, busy.opener, *(flow.at(1) for flow in torn)])
         if c.seed % 3 < 2:
             await c.heal()
         await flows.idle(15_000)
@@ -251,7 +261,8 @@ async def random_failures(c: Cluster) -> None:
       worlds=_SIM, needs="upload_then_answer", rule=step("outlive-restarts"))
 async def restarted_peer(c: Cluster) -> None:
     """Node 2 restarts at once, twice. Each time, both nodes open new flows, with
-    the labels of old ones, and keep them busy."""
+    the labels of old ones, and keep them busy. Before a third restart, a download
+    begins while all replies come too late."""
     async with Flows(c) as flows:
         ends = await _open_in_every_state(flows, 1, 2)
         await flows.idle(5000)
@@ -270,6 +281,15 @@ async def restarted_peer(c: Cluster) -> None:
                 for end in flow.ends:
                     await flows.takes(end, 40)
             ends = [flow.at(1) for flow in new]
+        await flows.set_links(delay_ms=1200)
+        download = await flows.open(1, 2, window=4, waits=False)
+        await flows.produce(download.acceptor, 2)
+        await flows.consume(download.opener, ALL)
+        await flows.idle(2700)
+        await flows.crash(2)
+        await c.heal()
+        await flows.start(2)
+        await flows.idle(16_000)
 
 
 @test("No flow continues across a restart, whatever its state", part="D", points=1, ids=IDS,

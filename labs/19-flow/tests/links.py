@@ -5,7 +5,8 @@ from conclave import Cluster, test
 from ._flows import Flows
 from ._journal import step
 from ._memory import check_no_growth, heaps
-from ._random import IDS, Applications, copying_links, hiccups, lossy_links
+from ._random import IDS, Applications, copying_links, hiccups, lossy_links, slow_links
+from .credit import check_quiet, check_rate
 
 _SIM = ("sim",)
 
@@ -42,7 +43,8 @@ async def random_copies(c: Cluster) -> None:
       needs="slow_consumer", rule=step("survive-losses"))
 async def short_cuts(c: Cluster) -> None:
     """In both directions of two flows, items are sent or taken while one link is
-    cut for two seconds. Afterwards the applications only wait."""
+    cut for two seconds. Afterwards the applications only wait. Then connections
+    break during a transfer."""
     async with Flows(c) as flows:
         sending, taking = [await flows.open(1, 2, window=4) for _ in range(2)]
         for end in taking.ends:
@@ -60,8 +62,15 @@ async def short_cuts(c: Cluster) -> None:
                 await flows.takes(sending.at(node), 2 * number)
                 await flows.takes(taking.at(node), 2 * number)
                 await flows.fills(taking.at(node).other)
+        await slow_links(flows)
         for end in sending.ends:
-            await flows.carries(end, 6, bytes=16)
+            await flows.produce(end, 12, bytes=16)
+            await flows.consume(end, 12)
+        for frm, to in (1, 2), (2, 1), (1, 2):
+            await c.sleep(35)
+            await c.reset(frm, to)
+        for end in sending.ends:
+            await flows.takes(end, 16)
 
 
 @test("A flow can be opened before its peer is reachable", part="C", points=1, nodes=2,
@@ -96,13 +105,13 @@ async def late_peer(c: Cluster) -> None:
         await finish_two()
 
 
-@test("Failed calls leave no memory behind", part="C", points=1, nodes=2, worlds=_SIM,
+@test("Outages leave no trace in a flow's memory, speed or traffic", part="C", points=1, nodes=2, worlds=_SIM,
       needs="short_cuts", rule=step("survive-losses"))
-async def lossy_memory(c: Cluster) -> None:
+async def after_outages(c: Cluster) -> None:
     """The heaps are measured before and after 30 cuts, during which both ends
     send."""
     async with Flows(c) as flows:
-        flow = await flows.open(1, 2, window=32)
+        flow = await flows.open(1, 2, window=64)
         for end in flow.ends:
             await flows.carries(end, 1100, bytes=16)
         before = await heaps(c)
@@ -119,6 +128,9 @@ async def lossy_memory(c: Cluster) -> None:
                 await c.sleep(1500)
         c.note("30 times, a link is cut for 1.9 s, and both ends send and take an item")
         await check_no_growth(c, before, "30 cuts")
+        await slow_links(flows)
+        await check_rate(flows, flow.opener, size=16)
+        await check_quiet(flows, "it is idle again")
 
 
 @test("Flows deliver everything on lossy links", part="C", points=2, ids=IDS, worlds=_SIM,
