@@ -35,6 +35,8 @@ _BY_LAB = {
     "mapreduce": "@1 count | @1 counts the | @N lag 200",
     "broadcast": "@N say causal V | @N hold N | @N pay N 5 | @N audit",
     "paxos": "append V & | @N decide G V & | @N log | @N snapshot | @N duel",
+    "flow": "@N open G N 8 | @N plain G N | @N produce G 500 pause 20 | "
+            "@N consume G 50 | @N close G | @N halt",
 }
 
 

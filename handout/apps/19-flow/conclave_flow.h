@@ -26,7 +26,8 @@ struct queue {
     enum queue_kind kind;
     struct chan *chan;
     struct flow *flow;
-    int peer;        /* of plain calls */
+    int peer;        /* NO_NODE for a channel, and for an accepted flow */
+    uint32_t label;  /* the same at both nodes */
     uint64_t stored; /* items that plain calls have brought */
     struct queue_side sends, receives;
     struct cond changed;

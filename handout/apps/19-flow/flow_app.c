@@ -17,8 +17,8 @@
  *     BATCH queue action...    starts a coroutine for each action, all at once:
  *                              `send`, `receive`, `close`, or the number of a
  *                              call to cancel. `yield` lets those so far run.
- *     QUEUES                   each queue's number and kind, and the count and
- *                              last result of its sends and of its receives
+ *     QUEUES                   each queue's number, kind, peer and label, and the
+ *                              count and last result of its sends and receives
  *
  * A producer or consumer runs in the background, as soon as its queue exists and
  * the one before it on that flow has ended. It stops at an error. Its options are:
@@ -141,6 +141,8 @@ static void run_open(struct client_request *request)
         resp_error(request->reply, "ERR flow_open returned NULL");
         return;
     }
+    queue->peer = peer;
+    queue->label = (uint32_t)label;
     conclave_queue_set_kind(queue, QUEUE_FLOW);
     resp_simple(request->reply, "OK");
 }
@@ -148,9 +150,11 @@ static void run_open(struct client_request *request)
 static void run_plain(struct client_request *request)
 {
     struct queue *queue = get_unused_queue(request);
+    int peer;
 
-    if (!queue || !get_peer(request, &queue->peer))
+    if (!queue || !get_peer(request, &peer))
         return;
+    queue->peer = peer;
     conclave_queue_set_kind(queue, QUEUE_PLAIN);
     resp_simple(request->reply, "OK");
 }
@@ -309,9 +313,11 @@ static void list_queues(struct client_request *request)
         if (queue->kind == QUEUE_UNUSED)
             continue;
         count++;
-        resp_array(&rows, 6);
+        resp_array(&rows, 8);
         resp_int(&rows, number);
         resp_text(&rows, kinds[queue->kind]);
+        resp_int(&rows, queue->peer);
+        resp_int(&rows, queue->label);
         resp_int(&rows, (int64_t)queue->sends.done);
         resp_text(&rows, name_of(queue->sends.outcome));
         resp_int(&rows, (int64_t)queue->receives.done);
@@ -344,7 +350,16 @@ void app_start(void)
 
 struct app_status app_status(void)
 {
-    return (struct app_status){.role = "node", .leader = node_id()};
+    bool has_sent = false, has_taken = false;
+
+    for (int number = 0; number < QUEUE_COUNT; number++) {
+        has_sent |= conclave_queue(number)->sends.done > 0;
+        has_taken |= conclave_queue(number)->receives.done > 0;
+    }
+    const char *role = has_sent ? "producer" : "consumer";
+
+    return (struct app_status){.role = has_sent == has_taken ? "peer" : role,
+                               .leader = node_id()};
 }
 
 void await_app_drain(void)

@@ -6,7 +6,7 @@
 #include "conclave_flow.h"
 #include "named_message.h"
 
-#define PLAIN_CALL_MS 1000
+#define PLAIN_CALL_MS 10000
 
 /* A send or a receive that has not returned. */
 struct call {
@@ -50,6 +50,7 @@ void flow_accepted(struct flow *flow, uint32_t label)
             conclave_journal_add(JOURNAL_ACCEPT, number_of(queue), label, OK,
                                  no_item);
             queue->flow = flow;
+            queue->label = label;
             conclave_queue_set_kind(queue, QUEUE_FLOW);
             return;
         }
@@ -192,8 +193,11 @@ void conclave_cancel_call(uint64_t number)
 void conclave_queues_start(void)
 {
     list_init(&calls);
-    for (size_t i = 0; i < QUEUE_COUNT; i++)
+    for (size_t i = 0; i < QUEUE_COUNT; i++) {
+        queues[i].peer = NO_NODE;
+        queues[i].label = (uint32_t)i;
         cond_init(&queues[i].changed, "its queue");
+    }
     plain_method = message_add("PlainItem", await_serve_plain);
     message_fields(plain_method, "queue:u8 item:span", "");
 }

@@ -9,6 +9,7 @@ only after the next reading, when its causes on the other node are known."""
 
 from __future__ import annotations
 
+import asyncio
 import math
 from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple
 
@@ -21,6 +22,7 @@ from ._journal import (CLOSED, OK, UNREACHABLE, Accept, Call, Journal, Queue,
 
 PROGRESS_S = 20
 _MAX_ROWS = 12
+_STORM_MS, _LULL_MS = 5000, 2000
 
 
 class Flows:
@@ -35,6 +37,7 @@ class Flows:
         self._unchecked: List[Call] = []
         self._undecided: List[Call] = []
         self._progress = 0
+        self._storms: Optional[asyncio.Future[None]] = None
         self._subject: Optional[Flow] = None  # of the current check
 
     async def __aenter__(self) -> Flows:
@@ -46,6 +49,8 @@ class Flows:
 
     async def __aexit__(self, kind: Any, error: Any, traceback: Any) -> None:
         """A violation of a safety rule replaces any other failure."""
+        if self._storms:
+            self._storms.cancel()
         if error and not isinstance(error, Failure):
             return
         subject = self._subject
@@ -91,6 +96,27 @@ class Flows:
         held_ms = faults.get("reorder", (0, 0))[1]
         longest_ms = faults.get("delay_ms", 0) + faults.get("jitter_ms", 0) + held_ms
         self.transit_ms = max(self.transit_ms, 2 * longest_ms + 20)
+
+    async def set_lossy_links(self, loss: float, late: Tuple[float, int], **faults: Any) -> None:
+        """The losses come with lulls. Otherwise a long row of them could silence a
+        correct flow, and make it fail."""
+        async def alternate() -> None:
+            while True:
+                await self.c.sleep(_STORM_MS)
+                await self.c.proxy.command("link", "*", "*", "loss=0", "reorder=0,0")
+                await self.c.sleep(_LULL_MS)
+                await self.c.proxy.command("link", "*", "*", f"loss={loss}",
+                                           f"reorder={late[0]},{late[1]}")
+
+        await self.set_links(loss=loss, reorder=late, **faults)
+        self.c.note(f"after every {_STORM_MS / 1000:g} s, no message is lost or late for "
+                    f"{_LULL_MS / 1000:g} s")
+        self._storms = asyncio.ensure_future(alternate())
+
+    async def heal(self) -> None:
+        if self._storms:
+            self._storms.cancel()
+        await self.c.heal()
 
     # Faults that end flows
 
@@ -149,7 +175,8 @@ class Flows:
         def progress() -> int:
             return sum(end.sent + end.taken for end in flow.ends) if flow else self._progress
 
-        pause_ms, longest_ms = 2, 2000 if is_simulated(self.c) else 50
+        longest_ms = 100 * limit_s if is_simulated(self.c) else 50
+        pause_ms = 2 if limit_s == PROGRESS_S else longest_ms / 4  # Readings cost CPU time.
         seen, patience = progress(), Patience(limit_s, longest_ms / 1000)
         while not holds():
             if progress() != seen:
@@ -303,7 +330,8 @@ class Flows:
             is_peer = flow.acceptor.node == node
             expected = f"flow {flow.number} is accepted once, by node {flow.acceptor.node}"
             observed = (f"{when}, node {node} called flow_accepted for it"
-                        + (" again" if is_peer else "")
+                        + (" again" if is_peer else ", although it had opened it"
+                           if node == flow.opener.node else "")
                         + (", after its restart" if flow.at(node).is_lost else ""))
         self.c.check(False, expected, observed, node=node, violates="one_accept")
 

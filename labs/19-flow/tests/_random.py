@@ -30,9 +30,9 @@ async def copying_links(flows: Flows) -> None:
 
 async def lossy_links(flows: Flows) -> None:
     rng = flows.c.rng
-    await flows.set_links(delay_ms=rng.choice([1, 30, 90]), jitter_ms=10, loss=0.1,
-                          dup=rng.choice([0, 0.2]),
-                          reorder=rng.choice([(0, 0), (0.1, 700), (0.1, 2900)]))
+    await flows.set_lossy_links(0.1, late=rng.choice([(0, 0), (0.1, 700), (0.1, 2900)]),
+                                delay_ms=rng.choice([1, 30, 90]), jitter_ms=10,
+                                dup=rng.choice([0, 0.2]))
 
 
 async def any_links(flows: Flows) -> None:
@@ -82,6 +82,7 @@ class Applications:
     def __init__(self, flows: Flows, closes: bool):
         self._flows, self._rng, self._closes = flows, flows.c.rng, closes
         self._directions: List[_Direction] = []
+        self.nodes = self._rng.sample(flows.c.ids, 3)  # Most flows join the first two.
 
     async def open(self, one: int, other: int) -> Flow:
         rng, flows = self._rng, self._flows
@@ -94,8 +95,7 @@ class Applications:
         return flow
 
     async def open_several(self, count: int) -> None:
-        """Most are between the first two of these nodes."""
-        one, other, third = self.nodes = self._rng.sample(self._flows.c.ids, 3)
+        one, other, third = self.nodes
         for number in range(count):
             await self.open(one, third if number == 1 else other)
 
@@ -132,10 +132,11 @@ class Applications:
             if direction.end.may_fail_ms > flows.c.now_ms():
                 await flows.until(
                     lambda: direction.is_done, "the producer and the consumer finish, from "
-                    f"node {direction.end.node} on flow {flow.number}", flow, _LIMIT_S, True)
+                    f"node {direction.end.node} on flow {flow.number}", flow, _LIMIT_S,
+                    quiet=True)
         for end in self._survivors():
             await flows.until(lambda: _is_over(end), f"the calls at {end} come to an end",
-                              end.flow, _LIMIT_S, True)
+                              end.flow, _LIMIT_S, quiet=True)
         await flows.idle(500)
         flows.check_delays([flow for flow in flows.all
                             if flow.opener.may_fail_ms > flows.c.now_ms()], PROGRESS_S * 1000)
@@ -182,12 +183,12 @@ async def end_in_silence(flows: Flows, applications: Applications) -> None:
         if c.rng.random() < 0.5:
             await c.cut_one_way(other, one)
         await flows.idle(c.rng.uniform(8000, 12_000))
-        await c.heal()
+        await flows.heal()
     else:
         await flows.cut_for_good(one, other, fault == "both ways")
         if c.rng.random() < 0.5:
             await flows.idle(FAILS_WITHIN_MS + flows.transit_ms)
-            await c.heal()
+            await flows.heal()
 
 
 async def restart(flows: Flows, applications: Applications) -> None:
@@ -210,7 +211,7 @@ async def check_the_end(flows: Flows, applications: Applications) -> None:
     """A crashed node starts last, so that requests to it are seen."""
     c = flows.c
     await applications.finish()
-    await c.heal()
+    await flows.heal()
     await applications.try_again()
     with c.aside():
         await c.sleep(20_000)

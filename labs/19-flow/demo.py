@@ -1,0 +1,214 @@
+"""Backpressure in `make demo`: each consumer's backlog over time."""
+
+from __future__ import annotations
+
+import math
+from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+
+from conclave.demo.conditions import Condition, State, role, shown_in_tables
+from conclave.demo.lab import LabDemo, Requirement, Step, Story
+from conclave.demo.overview import NodeReport, Overview, Panel, Tag
+
+_COLUMNS, _LEVELS = 21, 7  # of the plot
+_LEAST_SPAN_S = 20
+_MOST_SAMPLES = 400
+_MOST_ROWS = 6
+_BLOCKS = "▁▂▃▄▅▆▇█"
+
+
+class _Kind(NamedTuple):
+    mark: str
+    color: str
+    meaning: str
+
+
+_KINDS = {b"plain": _Kind("●", "red", "plain calls"),
+          b"flow": _Kind("○", "green", "a flow"),
+          b"chan": _Kind("□", "blue", "a channel")}
+
+
+class _Queue(NamedTuple):
+    """A node, and an item of its reply to QUEUES (flow_app.c)."""
+
+    node: int
+    number: int
+    kind: bytes
+    peer: int
+    label: int
+    sent: int
+    send_result: bytes
+    taken: int
+    receive_result: bytes
+
+    def feeds(self, other: _Queue) -> bool:
+        if self.kind == b"chan":
+            return self == other
+        return ((self.kind, self.label) == (other.kind, other.label)
+                and (self.peer == other.node or other.peer == self.node))
+
+    @property
+    def error(self) -> str:
+        results = self.send_result, self.receive_result
+        return next((result.decode() for result in results if result != b"OK"), "")
+
+
+_Curve = Tuple[int, bytes]  # a consumer's node, and a kind of queue
+_Backlogs = Dict[_Curve, int]
+
+
+def _queues(replies: Mapping[int, Sequence[Any]]) -> List[_Queue]:
+    return [_Queue(node, *row) for node in sorted(replies)
+            for reply in replies[node] for row in reply]
+
+
+def _backlogs(queues: Sequence[_Queue]) -> _Backlogs:
+    """The items that were sent to each node, and that it has not taken."""
+    backlogs: _Backlogs = {}
+    for producer in queues:
+        for consumer in queues:
+            if producer.sent and producer.feeds(consumer):
+                curve = consumer.node, consumer.kind
+                # The two nodes have answered at slightly different times.
+                backlogs[curve] = backlogs.get(curve, 0) + max(0, producer.sent - consumer.taken)
+    return backlogs
+
+
+def _round_up(value: float) -> int:
+    """To 1, 2 or 5 times a power of ten."""
+    power = 10 ** int(math.log10(max(value, 1)))
+    return int(next(step * power for step in (1, 2, 5, 10) if step * power >= value))
+
+
+def _plot(columns: Sequence[_Backlogs], span_s: int) -> Panel:
+    """A table whose cells are the points of the curves."""
+    most = max((count for column in columns for count in column.values()), default=0)
+    step = _round_up(max(8, most / (_LEVELS - 1)))
+    rows = [[str(level * step), *[""] * _COLUMNS] for level in range(_LEVELS)]
+    for at, column in enumerate(columns, 1):
+        for (_, kind), count in sorted(column.items()):
+            rows[round(count / step)][at] = _KINDS[kind].mark
+    axis = ["time", "0", *["·"] * (_COLUMNS - 2), f"{span_s} s"]
+    return Panel(["backlog", *[""] * _COLUMNS], [*rows[::-1], axis])
+
+
+def _sparklines(columns: Sequence[_Backlogs], span_s: int) -> Panel:
+    """The plot, for a terminal."""
+    most = max(1, *(count for column in columns for count in column.values()))
+    rows = []
+    for curve in sorted({curve for column in columns for curve in column}):
+        line = "".join(_BLOCKS[column[curve] * (len(_BLOCKS) - 1) // most]
+                       if curve in column else " " for column in columns)
+        rows.append([str(curve[0]), _KINDS[curve[1]].meaning, line,
+                     str(columns[-1].get(curve, "?"))])
+    return Panel(["node", "gets items by", f"backlog over {span_s} s", "now"], rows)
+
+
+def _counts(queues: Sequence[_Queue]) -> Panel:
+    rows = [[str(one.node), f"{one.number} {one.kind.decode()}", str(one.sent),
+             str(one.taken), one.error] for one in queues]
+    note = f"Other queues: {len(rows) - _MOST_ROWS}." if len(rows) > _MOST_ROWS else ""
+    return Panel(["node", "queue", "sent", "taken", "last error"], rows[:_MOST_ROWS], note)
+
+
+class _History:
+    """The backlogs since the first item."""
+
+    def __init__(self) -> None:
+        self._samples: List[Tuple[float, _Backlogs]] = []
+
+    def _add(self, now_s: float, backlogs: _Backlogs) -> None:
+        if len(self._samples) == _MOST_SAMPLES:
+            gap_s = (now_s - self._samples[0][0]) / (_MOST_SAMPLES / 2)
+            by_period = {int(at_s / max(gap_s, 0.001)): (at_s, sample)
+                         for at_s, sample in reversed(self._samples)}
+            self._samples = sorted(by_period.values(), key=lambda sample: sample[0])
+        if backlogs or self._samples:
+            self._samples.append((now_s, backlogs))
+
+    def _columns(self) -> Tuple[List[_Backlogs], int]:
+        """The last sample of each period, and the seconds that the plot covers."""
+        if not self._samples:
+            return [], 0
+        began_s = self._samples[0][0]
+        span_s = max(_LEAST_SPAN_S, math.ceil(self._samples[-1][0] - began_s))
+        latest = {round((at_s - began_s) / span_s * (_COLUMNS - 1)): sample
+                  for at_s, sample in self._samples}
+        return [latest.get(at, {}) for at in range(max(latest) + 1)], span_s
+
+    def overview(self, reports: Mapping[int, NodeReport]) -> Overview:
+        queues = _queues({node: report.replies for node, report in reports.items()})
+        if not queues:
+            self._samples.clear()
+            return Overview()
+        backlogs = _backlogs(queues)
+        self._add(max(report.at_s for report in reports.values()), backlogs)
+        tags: Dict[int, List[List[Tag]]] = {}
+        for (node, name), count in sorted(backlogs.items()):
+            kind = _KINDS[name]
+            if len(tags.setdefault(node, [])) < 2:
+                tags[node].append([Tag(f"backlog {count}", kind.color,
+                                       f"{kind.mark} {kind.meaning}")])
+        columns, span_s = self._columns()
+        if not any(columns):
+            return Overview([_counts(queues)])
+        return Overview([_sparklines(columns, span_s), _counts(queues)], tags=tags,
+                        page_panels=[_plot(columns, span_s)])
+
+
+def _queues_in(state: State) -> List[_Queue]:
+    return _queues({node: one.replies for node, one in state.nodes.items()})
+
+
+def _has_backlog(node: int, kind: bytes, least: int, most: float = math.inf) -> Condition:
+    return shown_in_tables(
+        lambda state: least <= _backlogs(_queues_in(state)).get((node, kind), -1) <= most)
+
+
+def _producer(number: int, sent: int, error: str = "") -> Condition:
+    """About one of node 1's queues."""
+    def holds(state: State) -> bool:
+        queue: Optional[_Queue] = next(
+            (one for one in _queues_in(state) if (one.node, one.number) == (1, number)), None)
+        return queue is not None and (queue.sent, queue.error) == (sent, error)
+
+    return shown_in_tables(holds)
+
+
+_BACKLOG = Story(
+    "A fast producer and two slow consumers",
+    [Step("@1 plain 0 2; @1 produce 0 100000 pause 50; @2 consume 0 100000 pause 250",
+          "Node 1 sends up to 20 items per second to node 2 in plain calls, and node 2 "
+          "takes 4. Every call succeeds, so nothing slows node 1, and the backlog climbs.",
+          [_has_backlog(2, b"plain", 24)]),
+     Step("@1 open 1 3 8; @1 produce 1 100000 pause 50; @3 consume 1 100000 pause 250",
+          "Node 3 is just as slow, but gets its items through a flow with a window of 8. "
+          "This producer waits for credit, so the second backlog stays flat.",
+          [_has_backlog(3, b"flow", 7, 8), _has_backlog(2, b"plain", 120)])],
+    is_exact=True)
+
+_SILENCE = Story(
+    "One consumer stops, and another crashes",
+    [Step("@1 open 2 2 8; @1 open 3 3 8; @1 produce 2 100; @1 produce 3 100; "
+          "@2 consume 2 10; @3 consume 3 10",
+          "Nodes 2 and 3 have each taken 10 items, and stopped. Both of node 1's producers "
+          "are a window of 8 ahead, and wait for credit.",
+          [_producer(2, 18), _producer(3, 18)]),
+     Step("kill 3",
+          "Node 3 has crashed, so its flow has failed, and that producer got an error. Node "
+          "2 has given no credit for just as long, but its keepalives show that it is alive.",
+          [role("3", "down"), _producer(3, 18, "RPC_UNREACHABLE"), _producer(2, 18)]),
+     Step("@2 consume 2 20",
+          "Node 2 has taken 20 more items. Its producer got the credit, and went on.",
+          [_producer(2, 38)])],
+    is_exact=True)
+
+DEMO = LabDemo(
+    what="producers and consumers", nodes=3, leader="", sessions=False, load=(),
+    reads={"QUEUES": ""},
+    writes={"OPEN": "QUEUE PEER WINDOW", "PLAIN": "QUEUE PEER", "CHAN": "QUEUE CAPACITY",
+            "PRODUCE": "QUEUE COUNT [pause MS]", "CONSUME": "QUEUE COUNT [pause MS]",
+            "SEND": "QUEUE ITEM", "RECEIVE": "QUEUE", "CLOSE": "QUEUE", "HALT": ""},
+    probe=["PING"], overview_commands=[["QUEUES"]], overview=_History().overview,
+    stories=[_BACKLOG, _SILENCE],
+    before_story=lambda nodes: ["restart all"],  # Queues are never freed.
+    requirements=[Requirement("flow/4", "flow_accepted", "open")])
