@@ -3,9 +3,8 @@
 
     grader/bench/stream.py DIRECTORY      the directory with node-flow
 
-The same producer and consumer move items between two nodes on loopback. Each run
-has new nodes, and its CPU time is that of both together.
-"""
+The same producer and consumer move items between two nodes on loopback. Each
+run has new nodes, and its CPU time is that of both together. """
 
 from __future__ import annotations
 
@@ -19,7 +18,7 @@ from typing import Dict, List, NamedTuple, Tuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from cluster_bench import Cluster, Connection  # noqa: E402
+from bench.cluster_bench import Cluster, Connection  # noqa: E402
 from conclave.common import ports  # noqa: E402
 
 _ROUNDS = 5
@@ -50,19 +49,22 @@ def _taken(consumer: Connection) -> int:
     return sum(int(fields[-2][1]) for _, fields in queues)
 
 
-def _move_items(producer: Connection, consumer: Connection, way: _Way) -> float:
+def _move_items(producer: Connection, consumer: Connection,
+                way: _Way) -> float:
     """Returns the seconds that this took."""
     for node in producer, consumer:
         node.ask("NOEVENTS")
     producer.ask(*way.opening.split())
     give_up_s = time.monotonic() + _LIMIT_S
     # A plain call fails until the nodes are connected.
-    while producer.ask("SEND", 0, "first")[0] == "-" and time.monotonic() < give_up_s:
+    while producer.ask("SEND", 0,
+                       "first")[0] == "-" and time.monotonic() < give_up_s:
         time.sleep(0.01)
     consumer.ask("CONSUME", 0, way.items + 1)
     began_s = time.monotonic()
     for _ in range(way.producers):
-        producer.ask("PRODUCE", 0, way.items // way.producers, "bytes", _ITEM_BYTES)
+        producer.ask("PRODUCE", 0, way.items // way.producers, "bytes",
+                     _ITEM_BYTES)
     while _taken(consumer) <= way.items:
         if time.monotonic() > give_up_s:
             raise SystemExit(f"the items did not arrive within {_LIMIT_S} s")
@@ -70,15 +72,17 @@ def _move_items(producer: Connection, consumer: Connection, way: _Way) -> float:
     return time.monotonic() - began_s
 
 
-def _run(node: pathlib.Path, block: List[int], way: _Way) -> Tuple[float, float]:
+def _run(node: pathlib.Path, block: List[int],
+         way: _Way) -> Tuple[float, float]:
     """Returns the items per second, and the CPU microseconds per item."""
     before_s = _children_cpu_s()
-    with tempfile.TemporaryDirectory() as name, \
-            Cluster(node, pathlib.Path(name), block, nodes=2, has_leader=False) as cluster:
-        producer, consumer = map(Connection, cluster.clients.values())
-        took_s = _move_items(producer, consumer, way)
-        producer.close()
-        consumer.close()
+    with tempfile.TemporaryDirectory() as name:
+        with Cluster(node, pathlib.Path(name), block, nodes=2,
+                     has_leader=False) as cluster:
+            producer, consumer = map(Connection, cluster.clients.values())
+            took_s = _move_items(producer, consumer, way)
+            producer.close()
+            consumer.close()
     return way.items / took_s, (_children_cpu_s() - before_s) * 1e6 / way.items
 
 
@@ -90,14 +94,17 @@ def main() -> int:
     with ports.claim(8) as claimed:
         for _ in range(_ROUNDS):
             for name, way in _WAYS.items():
-                runs[name].append(_run(pathlib.Path(sys.argv[1], "node-flow"), claimed.ports, way))
+                runs[name].append(_run(pathlib.Path(sys.argv[1], "node-flow"),
+                                       claimed.ports, way))
     print(f"{_ITEM_BYTES} bytes an item, median of {_ROUNDS} rounds (min-max)")
     for name, found in runs.items():
         rates, cpus = zip(*found)
-        ratios = [cpu / baseline for cpu, (_, baseline) in zip(cpus, runs[_BASELINE])]
-        print(f"  {name:28}{statistics.median(rates):10,.0f} a second"
-              f"   CPU {statistics.median(cpus):5.2f} us an item ({min(cpus):.2f}-{max(cpus):.2f})"
-              f"   ratio {statistics.median(ratios):.2f}")
+        ratios = [cpu / baseline
+                  for cpu, (_, baseline) in zip(cpus, runs[_BASELINE])]
+        print(f"  {name:28}{statistics.median(rates):10,.0f} a second   CPU "
+              f"{statistics.median(cpus):5.2f} us an item "
+              f"({min(cpus):.2f}-{max(cpus):.2f})   ratio "
+              f"{statistics.median(ratios):.2f}")
     return 0
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import math
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import (Any, Dict, List, Mapping, NamedTuple, Optional, Sequence,
+                    Tuple)
 
 from conclave.demo.conditions import Condition, State, role, shown_in_tables
 from conclave.demo.lab import LabDemo, Requirement, Step, Story
@@ -49,7 +50,8 @@ class _Queue(NamedTuple):
     @property
     def error(self) -> str:
         results = self.send_result, self.receive_result
-        return next((result.decode() for result in results if result != b"OK"), "")
+        return next((result.decode() for result in results if result != b"OK"),
+                    "")
 
 
 _Curve = Tuple[int, bytes]  # a consumer's node, and a kind of queue
@@ -69,19 +71,22 @@ def _backlogs(queues: Sequence[_Queue]) -> _Backlogs:
             if producer.sent and producer.feeds(consumer):
                 curve = consumer.node, consumer.kind
                 # The two nodes have answered at slightly different times.
-                backlogs[curve] = backlogs.get(curve, 0) + max(0, producer.sent - consumer.taken)
+                count = max(0, producer.sent - consumer.taken)
+                backlogs[curve] = backlogs.get(curve, 0) + count
     return backlogs
 
 
 def _round_up(value: float) -> int:
     """To 1, 2 or 5 times a power of ten."""
     power = 10 ** int(math.log10(max(value, 1)))
-    return int(next(step * power for step in (1, 2, 5, 10) if step * power >= value))
+    return int(next(step * power for step in (1, 2, 5, 10)
+                    if step * power >= value))
 
 
 def _plot(columns: Sequence[_Backlogs], span_s: int) -> Panel:
     """A table whose cells are the points of the curves."""
-    most = max((count for column in columns for count in column.values()), default=0)
+    most = max((count for column in columns for count in column.values()),
+               default=0)
     step = _round_up(max(8, most / (_LEVELS - 1)))
     rows = [[str(level * step), *[""] * _COLUMNS] for level in range(_LEVELS)]
     for at, column in enumerate(columns, 1):
@@ -100,14 +105,17 @@ def _sparklines(columns: Sequence[_Backlogs], span_s: int) -> Panel:
                        if curve in column else " " for column in columns)
         rows.append([str(curve[0]), _KINDS[curve[1]].meaning, line,
                      str(columns[-1].get(curve, "?"))])
-    return Panel(["node", "gets items by", f"backlog over {span_s} s", "now"], rows)
+    return Panel(["node", "gets items by", f"backlog over {span_s} s", "now"],
+                 rows)
 
 
 def _counts(queues: Sequence[_Queue]) -> Panel:
     rows = [[str(one.node), f"{one.number} {one.kind.decode()}", str(one.sent),
              str(one.taken), one.error] for one in queues]
-    note = f"Other queues: {len(rows) - _MOST_ROWS}." if len(rows) > _MOST_ROWS else ""
-    return Panel(["node", "queue", "sent", "taken", "last error"], rows[:_MOST_ROWS], note)
+    omitted = len(rows) - _MOST_ROWS
+    note = f"Other queues: {omitted}." if omitted > 0 else ""
+    return Panel(["node", "queue", "sent", "taken", "last error"],
+                 rows[:_MOST_ROWS], note)
 
 
 class _History:
@@ -121,12 +129,14 @@ class _History:
             gap_s = (now_s - self._samples[0][0]) / (_MOST_SAMPLES / 2)
             by_period = {int(at_s / max(gap_s, 0.001)): (at_s, sample)
                          for at_s, sample in reversed(self._samples)}
-            self._samples = sorted(by_period.values(), key=lambda sample: sample[0])
+            self._samples = sorted(by_period.values(),
+                                   key=lambda sample: sample[0])
         if backlogs or self._samples:
             self._samples.append((now_s, backlogs))
 
     def _columns(self) -> Tuple[List[_Backlogs], int]:
-        """The last sample of each period, and the seconds that the plot covers."""
+        """The last sample of each period, and the seconds that the plot
+        covers."""
         if not self._samples:
             return [], 0
         began_s = self._samples[0][0]
@@ -136,7 +146,8 @@ class _History:
         return [latest.get(at, {}) for at in range(max(latest) + 1)], span_s
 
     def overview(self, reports: Mapping[int, NodeReport]) -> Overview:
-        queues = _queues({node: report.replies for node, report in reports.items()})
+        queues = _queues({node: report.replies
+                          for node, report in reports.items()})
         if not queues:
             self._samples.clear()
             return Overview()
@@ -151,24 +162,30 @@ class _History:
         columns, span_s = self._columns()
         if not any(columns):
             return Overview([_counts(queues)])
-        return Overview([_sparklines(columns, span_s), _counts(queues)], tags=tags,
-                        page_panels=[_plot(columns, span_s)])
+        return Overview([_sparklines(columns, span_s), _counts(queues)],
+                        tags=tags, page_panels=[_plot(columns, span_s)])
 
 
 def _queues_in(state: State) -> List[_Queue]:
     return _queues({node: one.replies for node, one in state.nodes.items()})
 
 
-def _has_backlog(node: int, kind: bytes, least: int, most: float = math.inf) -> Condition:
-    return shown_in_tables(
-        lambda state: least <= _backlogs(_queues_in(state)).get((node, kind), -1) <= most)
+def _has_backlog(node: int, kind: bytes, least: int,
+                 most: float = math.inf) -> Condition:
+    def holds(state: State) -> bool:
+        backlog = _backlogs(_queues_in(state)).get((node, kind))
+        return backlog is not None and least <= backlog <= most
+
+    return shown_in_tables(holds)
 
 
 def _producer(number: int, sent: int, error: str = "") -> Condition:
     """About one of node 1's queues."""
     def holds(state: State) -> bool:
-        queue: Optional[_Queue] = next(
-            (one for one in _queues_in(state) if (one.node, one.number) == (1, number)), None)
+        queue: Optional[_Queue] = next((one for one in _queues_in(state)
+                                        if (one.node,
+                                            one.number) == (1, number)),
+                                       None)
         return queue is not None and (queue.sent, queue.error) == (sent, error)
 
     return shown_in_tables(holds)
@@ -176,13 +193,16 @@ def _producer(number: int, sent: int, error: str = "") -> Condition:
 
 _BACKLOG = Story(
     "A fast producer and two slow consumers",
-    [Step("@1 plain 0 2; @1 produce 0 100000 pause 50; @2 consume 0 100000 pause 250",
-          "Node 1 sends up to 20 items per second to node 2 in plain calls, and node 2 "
-          "takes 4. Every call succeeds, so nothing slows node 1, and the backlog climbs.",
-          [_has_backlog(2, b"plain", 24)]),
-     Step("@1 open 1 3 8; @1 produce 1 100000 pause 50; @3 consume 1 100000 pause 250",
-          "Node 3 is just as slow, but gets its items through a flow with a window of 8. "
-          "This producer waits for credit, so the second backlog stays flat.",
+    [Step("@1 plain 0 2; @1 produce 0 100000 pause 50; @2 consume 0 100000 "
+          "pause 250",
+          "Node 1 sends up to 20 items per second to node 2 in plain calls, "
+          "and node 2 takes 4. Every call succeeds, so nothing slows node 1, "
+          "and the backlog climbs.", [_has_backlog(2, b"plain", 24)]),
+     Step("@1 open 1 3 8; @1 produce 1 100000 pause 50; @3 consume 1 100000 "
+          "pause 250",
+          "Node 3 is just as slow, but gets its items through a flow with a "
+          "window of 8. This producer waits for credit, so the second backlog "
+          "stays flat.",
           [_has_backlog(3, b"flow", 7, 8), _has_backlog(2, b"plain", 120)])],
     is_exact=True)
 
@@ -190,25 +210,29 @@ _SILENCE = Story(
     "One consumer stops, and another crashes",
     [Step("@1 open 2 2 8; @1 open 3 3 8; @1 produce 2 100; @1 produce 3 100; "
           "@2 consume 2 10; @3 consume 3 10",
-          "Nodes 2 and 3 have each taken 10 items, and stopped. Both of node 1's producers "
-          "are a window of 8 ahead, and wait for credit.",
+          "Nodes 2 and 3 have each taken 10 items, and stopped. Both of node "
+          "1's producers are a window of 8 ahead, and wait for credit.",
           [_producer(2, 18), _producer(3, 18)]),
      Step("kill 3",
-          "Node 3 has crashed, so its flow has failed, and that producer got an error. Node "
-          "2 has given no credit for just as long, but its keepalives show that it is alive.",
-          [role("3", "down"), _producer(3, 18, "RPC_UNREACHABLE"), _producer(2, 18)]),
+          "Node 3 has crashed, so its flow has failed, and that producer got "
+          "an error. Node 2 has given no credit for just as long, but its "
+          "keepalives show that it is alive.",
+          [role("3", "down"), _producer(3, 18, "RPC_UNREACHABLE"),
+           _producer(2, 18)]),
      Step("@2 consume 2 20",
-          "Node 2 has taken 20 more items. Its producer got the credit, and went on.",
-          [_producer(2, 38)])],
+          "Node 2 has taken 20 more items. Its producer got the credit, and "
+          "went on.", [_producer(2, 38)])],
     is_exact=True)
 
+# A node never frees a queue, so each story restarts the nodes.
 DEMO = LabDemo(
-    what="producers and consumers", nodes=3, leader="", sessions=False, load=(),
-    reads={"QUEUES": ""},
-    writes={"OPEN": "QUEUE PEER WINDOW", "PLAIN": "QUEUE PEER", "CHAN": "QUEUE CAPACITY",
-            "PRODUCE": "QUEUE COUNT [pause MS]", "CONSUME": "QUEUE COUNT [pause MS]",
-            "SEND": "QUEUE ITEM", "RECEIVE": "QUEUE", "CLOSE": "QUEUE", "HALT": ""},
-    probe=["PING"], overview_commands=[["QUEUES"]], overview=_History().overview,
-    stories=[_BACKLOG, _SILENCE],
-    before_story=lambda nodes: ["restart all"],  # Queues are never freed.
+    what="producers and consumers", nodes=3, leader="", sessions=False,
+    load=(), reads={"QUEUES": ""},
+    writes={"OPEN": "QUEUE PEER WINDOW", "PLAIN": "QUEUE PEER",
+            "CHAN": "QUEUE CAPACITY", "PRODUCE": "QUEUE COUNT [pause MS]",
+            "CONSUME": "QUEUE COUNT [pause MS]", "SEND": "QUEUE ITEM",
+            "RECEIVE": "QUEUE", "CLOSE": "QUEUE", "HALT": ""},
+    probe=["PING"], overview_commands=[["QUEUES"]],
+    overview=_History().overview, stories=[_BACKLOG, _SILENCE],
+    before_story=lambda nodes: ["restart all"],
     requirements=[Requirement("flow/4", "flow_accepted", "open")])

@@ -15,7 +15,8 @@ Flows = sys.modules["conclave_lab_19_flow._flows"].Flows
 
 async def expect(c, node, line, wanted):
     reply = await c.cmd(node, *line.split())
-    is_right = str(reply).startswith(wanted) if isinstance(reply, RespError) else reply == wanted
+    is_right = (str(reply).startswith(wanted)
+                if isinstance(reply, RespError) else reply == wanted)
     c.check(is_right, f"{line} returns {wanted}", repr(reply))
 
 
@@ -39,7 +40,8 @@ async def bad_commands(c):
     await expect(c, 1, "PLAIN 0 2", b"OK")
     await expect(c, 1, "CHAN 0 1", "ERR that queue exists")
     await expect(c, 1, "CLOSE 0", "ERR plain calls cannot be closed")
-    await expect(c, 1, "SEND 0 " + "x" * 1025, "ERR an item has at most 1024 bytes")
+    await expect(c, 1, "SEND 0 " + "x" * 1025,
+                 "ERR an item has at most 1024 bytes")
 
 
 @test("A side of a flow has one user at a time", points=1, nodes=2)
@@ -53,10 +55,12 @@ async def one_user(c):
     await expect(c, 1, "CLOSE 3", b"OK")
     await expect(c, 2, "CONSUME 3 9", b"OK")
     await c.sleep(100)
-    await expect(c, 1, "QUEUES", [[3, b"flow", 2, 3, 2, b"RPC_CANCELLED", 0, b"RPC_TIMEOUT"]])
+    await expect(c, 1, "QUEUES",
+                 [[3, b"flow", 2, 3, 2, b"RPC_CANCELLED", 0, b"RPC_TIMEOUT"]])
     await expect(c, 2, "QUEUES", [[3, b"flow", -1, 3, 0, b"OK", 2, b"CLOSED"]])
     roles = [(await c.status(node))["role"] for node in c.ids]
-    c.check(roles == ["producer", "consumer"], "the roles say what the nodes do", repr(roles))
+    c.check(roles == ["producer", "consumer"],
+            "the roles say what the nodes do", repr(roles))
 
 
 @test("Plain calls pile up at their consumer", points=1, nodes=2)
@@ -75,18 +79,23 @@ async def job_options(c):
     async with Flows(c) as flows:
         end = (await flows.open(1, 2, window=8)).opener
         began_ms = c.now_ms()
-        await flows.produce(end, 5, after=300, pause=100, burst=2, bytes=33, close=1000)
+        await flows.produce(end, 5, after=300, pause=100, burst=2, bytes=33,
+                            close=1000)
         await flows.consume(end.other, 1, timeout=5)
         await flows.idle(2000)
-    times = [round(call.ended_ms - began_ms, -2) for call in end.queue.sends.done]
+    times = [round(call.ended_ms - began_ms, -2)
+             for call in end.queue.sends.done]
     seen = (times, round(end.queue.closed.ms - began_ms, -2),
             {call.item.size for call in end.queue.sends.done})
-    c.check(seen == ([300, 300, 400, 400, 500], 1500, {33}), "its schedule", repr(seen))
+    c.check(seen == ([300, 300, 400, 400, 500], 1500, {33}), "its schedule",
+            repr(seen))
     retries = len(end.other.queue.receives.failed)
-    c.check(2 <= retries <= 20 and end.other.taken == 1, "a few timeouts", str(retries))
+    c.check(2 <= retries <= 20 and end.other.taken == 1, "a few timeouts",
+            str(retries))
 
 
-@test("A failure shows the flow, and a violation takes its place", points=1, nodes=2)
+@test("A failure shows the flow, and a violation takes its place", points=1,
+      nodes=2)
 async def reports(c):
     for believed_window, rule in (4, ""), (3, "within_window"):
         await c.restart(1)
@@ -101,19 +110,22 @@ async def reports(c):
                 c.check(False, "something else", "it failed")
         except Failure as failure:
             seen = failure.violates, failure.table.rows[0]
-        wanted = rule, ("0", "1 -> 2", str(believed_window), "6", "2", "waits", "OK")
+        wanted = rule, ("0", "1 -> 2", str(believed_window), "6", "2", "waits",
+                        "OK")
         c.check(seen == wanted, repr(wanted), repr(seen))
 
 
 class App(unittest.TestCase):
     def test_scenarios(self):
-        for scenario in bad_commands, one_user, plain_calls, job_options, reports:
+        for scenario in (bad_commands, one_user, plain_calls, job_options,
+                         reports):
             with self.subTest(scenario.__name__):
                 holds(self, "flow", scenario, [1])
 
 
 def overview_at(second, **nodes):
-    return DEMO.overview({int(name[1:]): NodeReport(1, 0, True, [rows], at_s=second)
+    return DEMO.overview({int(name[1:]): NodeReport(1, 0, True, [rows],
+                                                    at_s=second)
                           for name, rows in nodes.items()})
 
 
@@ -131,25 +143,29 @@ class Plot(unittest.TestCase):
     def setUp(self):
         overview_at(0, n1=[])
 
-    def test_one_curve_climbs_and_one_stays_flat_however_long_the_demo_runs(self):
+    def test_one_curve_climbs_and_one_stays_flat_for_long(self):
         for quarter in range(40, 2000):
-            shown = overview_at(
-                quarter / 4, n2=[row(0, b"plain", 1, taken=quarter)],
-                n1=[row(0, b"plain", 2, sent=5 * quarter), row(1, b"flow", 3, sent=quarter + 8)],
-                n3=[row(1, b"flow", -1, taken=quarter)])
+            shown = overview_at(quarter / 4,
+                                n2=[row(0, b"plain", 1, taken=quarter)],
+                                n1=[row(0, b"plain", 2, sent=5 * quarter),
+                                    row(1, b"flow", 3, sent=quarter + 8)],
+                                n3=[row(1, b"flow", -1, taken=quarter)])
         plot, = shown.page_panels
         climbing = heights(plot, "●")
         self.assertEqual(climbing, sorted(climbing))
         self.assertEqual(climbing[-1], 8000)
         self.assertEqual(heights(plot, "○"), [0] * 21)
         self.assertEqual(plot.rows[-1][-1], "490 s")
-        self.assertEqual({node: tags[0][0].label for node, tags in shown.tags.items()},
+        self.assertEqual({node: tags[0][0].label
+                          for node, tags in shown.tags.items()},
                          {2: "backlog 7996", 3: "backlog 8"})
 
     def test_a_queue_whose_other_node_is_down_has_counts_but_no_curve(self):
-        shown = overview_at(1, n1=[row(1, b"flow", 3, sent=8)], n2=[row(1, b"flow", -1)])
+        shown = overview_at(1, n1=[row(1, b"flow", 3, sent=8)],
+                            n2=[row(1, b"flow", -1)])
         self.assertEqual((shown.page_panels, shown.tags), ((), {}))
-        self.assertEqual(shown.panels[0].rows[0], ["1", "1 flow", "8", "0", ""])
+        self.assertEqual(shown.panels[0].rows[0],
+                         ["1", "1 flow", "8", "0", ""])
 
     def test_a_channel_feeds_its_own_node(self):
         shown = overview_at(1, n1=[row(0, b"chan", -1, sent=7, taken=2)],

@@ -10,8 +10,9 @@ from typing import Dict, List, Optional, Sequence, Tuple, Union
 
 from conclave import Cluster, Failure, Patience, Table
 
-from ._journal import (CLOSED, OK, Call, Item, Journal, Side, check_cancellation,
-                       describe_item, is_simulated, name_of, order, step)
+from ._journal import (CLOSED, OK, Call, Item, Journal, Side,
+                       check_cancellation, describe_item, is_simulated,
+                       name_of, order, step)
 
 NODE = 1
 _REST_MS = 20
@@ -27,7 +28,8 @@ def _end(call: Call) -> int:
 
 
 class Channel:
-    def __init__(self, c: Cluster, journal: Journal, number: int, capacity: int):
+    def __init__(self, c: Cluster, journal: Journal, number: int,
+                 capacity: int):
         self._c, self._journal = c, journal
         self.number, self.capacity = number, capacity
         self.queue = journal.queue(number)
@@ -35,7 +37,8 @@ class Channel:
         self._first_failure: Optional[Failure] = None
 
     @classmethod
-    async def make(cls, c: Cluster, journal: Journal, number: int, capacity: int) -> Channel:
+    async def make(cls, c: Cluster, journal: Journal, number: int,
+                   capacity: int) -> Channel:
         await order(c, NODE, "CHAN", number, capacity)
         return cls(c, journal, number, capacity)
 
@@ -61,8 +64,9 @@ class Channel:
         await self.check()
 
     async def finish(self) -> None:
-        """Empties the channel, which exposes a lost or repeated item. A failure
-        that is not about safety is reported only now, so that it hides none."""
+        """Empties the channel, which exposes a lost or repeated item. A
+        failure that is not about safety is reported only now, so that it hides
+        none."""
         await order(self._c, NODE, "HALT")
         await self.check()
         await self.consume(max(self.stored, 0) + 2)
@@ -98,20 +102,24 @@ class Channel:
             await self._c.sleep(_REST_MS)
             if await self._journal.read():
                 patience = Patience(limit_s, _REST_MS / 1000)
-            if all(self._may_wait(side) for side in (self.sends, self.receives) if side.waiting):
+            if all(self._may_wait(side) for side in (self.sends, self.receives)
+                   if side.waiting):
                 return
 
     def _may_wait(self, side: Side) -> bool:
         return (not self.queue.closed
                 and self.stored == (self.capacity if side is self.sends else 0)
-                and all(call.fired_ms is None for call in side.waiting.values()))
+                and all(call.fired_ms is None
+                        for call in side.waiting.values()))
 
     def _table(self) -> Table:
         row = [self.number, self.capacity, len(self.sends.done),
                len(self.receives.done), len(self.sends.waiting),
-               len(self.receives.waiting), "yes" if self.queue.closed else "no"]
-        return Table(("channel", "capacity", "sent", "taken", "senders waiting",
-                      "receivers waiting", "closed"), [list(map(str, row))])
+               len(self.receives.waiting),
+               "yes" if self.queue.closed else "no"]
+        return Table(("channel", "capacity", "sent", "taken",
+                      "senders waiting", "receivers waiting", "closed"),
+                     [list(map(str, row))])
 
     def _check_items(self) -> None:
         c, sends, receives = self._c, self.sends.done, self.receives.done
@@ -119,8 +127,10 @@ class Channel:
         for call in receives:
             left[call.item] -= 1
             if left[call.item] < 0:
-                c.check(False, "each receive returns an item that was sent, and "
-                        "not yet taken", f"receive {call.index + 1} returned "
+                c.check(False,
+                        "each receive returns an item that was sent, and not "
+                        "yet taken",
+                        f"receive {call.index + 1} returned "
                         + describe_item(call.item, self.sends),
                         violates="item_order")
         takers = {call.item: call for call in receives if call.item.is_unique}
@@ -143,7 +153,8 @@ class Channel:
         for call in reversed(sends):
             while later and later[-1].began.position > _end(call):
                 other = later.pop()
-                if not first or _end(takers[other.item]) < _end(takers[first.item]):
+                taken_at = _end(takers[other.item])
+                if not first or taken_at < _end(takers[first.item]):
                     first = other
             if first:
                 pairs.append((call, first))
@@ -152,26 +163,31 @@ class Channel:
     def _check_capacity(self) -> None:
         receives = _by_start(self.receives.done)
         for taken, send in enumerate(self.sends.done[self.capacity:]):
-            if taken >= len(receives) or receives[taken].began.position > _end(send):
-                self._c.check(False, f"the channel holds at most {self.capacity} items",
-                              f"send {send.index + 1} succeeded when at most {taken} "
-                              "items were taken", violates="within_window")
+            if (taken >= len(receives)
+                    or receives[taken].began.position > _end(send)):
+                self._c.check(
+                    False, f"the channel holds at most {self.capacity} items",
+                    f"send {send.index + 1} succeeded when at most {taken} "
+                    "items were taken", violates="within_window")
 
     def _check_end(self) -> None:
         c, closed = self._c, self.queue.closed
-        ends = [call for call in self.receives.failed if call.outcome == CLOSED]
+        ends = [call for call in self.receives.failed
+                if call.outcome == CLOSED]
         if ends:
             first = min(ends, key=_end)
             c.check(closed and closed.position < _end(first),
                     "a receive returns CLOSED only after chan_close",
                     "the channel was open", violates="clean_end")
-            taken = sum(call.began.position < _end(first) for call in self.receives.done)
+            taken = sum(call.began.position < _end(first)
+                        for call in self.receives.done)
             c.check(taken >= len(self.sends.done),
                     "a receive returns CLOSED only after all items",
                     f"it did so after {taken} of {len(self.sends.done)} items",
                     violates="clean_end")
         if closed:
-            c.check(all(call.began.position < closed.position for call in self.sends.done),
+            c.check(all(call.began.position < closed.position
+                        for call in self.sends.done),
                     "a send after chan_close returns CLOSED", "it returned OK",
                     violates="clean_end")
 
@@ -180,45 +196,57 @@ class Channel:
         for side in self.sends, self.receives:
             for call in *side.failed, *side.waiting.values():
                 if call.fired_ms is not None:
-                    check_cancellation(c, call, self._journal.read_ms, f"a {side.verb}")
+                    check_cancellation(c, call, self._journal.read_ms,
+                                       f"a {side.verb}")
                 if call.ended and not call.is_cancelled:
                     is_closed = closed and closed.position < _end(call)
                     c.check(call.outcome == CLOSED and is_closed,
-                            f"a {side.verb} succeeds or waits, unless it is cancelled "
-                            "or the channel is closed",
+                            f"a {side.verb} succeeds or waits, unless it is "
+                            "cancelled or the channel is closed",
                             f"it returned {name_of(call.outcome)}")
         if closed:
-            taken = sum(call.began.position < closed.position for call in self.receives.done)
+            taken = sum(call.began.position < closed.position
+                        for call in self.receives.done)
             c.check(len(self.sends.done) <= self.capacity + taken,
-                    "a send that waits for free space returns CLOSED after chan_close",
-                    "it returned OK", rule=step("close-channel"))
+                    "a send that waits for free space returns CLOSED after "
+                    "chan_close", "it returned OK", rule=step("close-channel"))
 
     def _check_waiters(self) -> None:
-        hint = "Check who wakes this waiter, also when the call before it is cancelled."
+        hint = ("Check who wakes this waiter, also when the call before it is "
+                "cancelled.")
         for side, limit in (self.sends, self.capacity), (self.receives, 0):
             if side.waiting:
-                self._c.check(not self.queue.closed, f"no {side.verb} waits on a closed channel",
-                              "one is still waiting", rule=step("close-channel"))
+                self._c.check(not self.queue.closed,
+                              f"no {side.verb} waits on a closed channel",
+                              "one is still waiting",
+                              rule=step("close-channel"))
                 self._c.check(self.stored == limit,
-                              f"a {side.verb} waits only while the channel holds {limit} items",
-                              f"one waits although it holds {self.stored}", hint=hint)
+                              f"a {side.verb} waits only while the channel "
+                              f"holds {limit} items",
+                              f"one waits although it holds {self.stored}",
+                              hint=hint)
 
     def _check_turns(self) -> None:
         rule = step("take-turns")
         for side in self.sends, self.receives:
             self._check_line(side, rule)
-        for send, receive in zip(_by_start(self.sends.done), _by_start(self.receives.done)):
+        for send, receive in zip(_by_start(self.sends.done),
+                                 _by_start(self.receives.done)):
             if send.item != receive.item:
-                self._c.check(False, "senders and receivers are served in the order of "
-                              f"their calls, so call {receive.number} gets the item of "
-                              f"call {send.number}", "it got another item", rule=rule,
-                              hint="Check whether a call can proceed while an earlier one "
-                              "has been woken, but has not run yet.")
+                self._c.check(
+                    False,
+                    "senders and receivers are served in the order of their "
+                    f"calls, so call {receive.number} gets the item of call "
+                    f"{send.number}", "it got another item", rule=rule,
+                    hint="Check whether a call can proceed while an earlier "
+                    "one has been woken, but has not run yet.")
 
     def _check_line(self, side: Side, rule: str) -> None:
         served = max((call.number for call in side.done), default=0)
         passed = [call for call in (*side.waiting.values(), *side.failed)
                   if call.number < served and call.outcome in (OK, CLOSED)]
         if passed:
-            self._c.check(False, f"each {side.verb} is served before later ones",
-                          f"call {served} has overtaken call {passed[0].number}", rule=rule)
+            self._c.check(False,
+                          f"each {side.verb} is served before later ones",
+                          f"call {served} has overtaken call "
+                          f"{passed[0].number}", rule=rule)

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, field
-from typing import Iterator, List, Optional, Tuple
+from typing import Iterator, Optional, Tuple
 
 from conclave import TOLERANCE_MS, Cluster
 
-from ._journal import (CLOSED, OK, UNREACHABLE, Call, Queue, describe_item,
-                       is_simulated, name_of, seconds, step)
+from ._journal import (CLOSED, OK, UNREACHABLE, Call, Queue, Side,
+                       describe_item, is_simulated, name_of, seconds, step)
 
 NOTICES_WITHIN_MS = 5000
 FAILS_WITHIN_MS = 10_000 + NOTICES_WITHIN_MS
@@ -63,11 +63,11 @@ class End:
 
 
 class Flow:
-    def __init__(self, number: int, opener: int, peer: int, window: int, label: int):
+    def __init__(self, number: int, opener: int, peer: int, window: int,
+                 label: int):
         self.number, self.window, self.label = number, window, label
         self.opener = End(self, opener, number)
         self.acceptor = End(self, peer, number)
-        self.accepted_ms = math.inf
         self.may_reopen = False  # the exception of the last step
 
     @property
@@ -78,9 +78,13 @@ class Flow:
         return self.opener if node == self.opener.node else self.acceptor
 
 
-def _counterpart(calls: List[Call], waiting: List[Call], index: int) -> Optional[Call]:
-    """The call with this place among the successful ones, or one that may get it."""
-    return next(iter([*calls[index:index + 1], *waiting[:index == len(calls)]]), None)
+def _counterpart(side: Side, index: int) -> Optional[Call]:
+    """The successful call with this index, or a waiting one that is next."""
+    if index < len(side.done):
+        return side.done[index]
+    if index == len(side.done):
+        return next(iter(side.waiting.values()), None)
+    return None
 
 
 def check_safety(c: Cluster, end: End, call: Call) -> bool:
@@ -95,76 +99,85 @@ def check_safety(c: Cluster, end: End, call: Call) -> bool:
 def _check_send(c: Cluster, end: End, call: Call) -> bool:
     closed, window = end.queue.closed, end.flow.window
     if closed and closed.position < call.began.position:
-        c.check(False, f"after flow_close, a send at {end} returns CLOSED", "it returned OK",
-                node=end.node, violates="clean_end")
+        c.check(False, f"after flow_close, a send at {end} returns CLOSED",
+                "it returned OK", node=end.node, violates="clean_end")
     if call.index < window:
         return True
     receives = end.other.queue.receives
-    credit = _counterpart(receives.done, list(receives.waiting.values()), call.index - window)
-    if credit and (credit.began.ms <= call.ended_ms + 1 or not is_simulated(c)):
+    credit = _counterpart(receives, call.index - window)
+    if credit and (credit.began.ms <= call.ended_ms + 1
+                   or not is_simulated(c)):
         return credit.ended is not None
     taken = sum(one.began.ms <= call.ended_ms for one in receives.done)
-    c.check(False, f"on flow {end.flow.number}, node {end.node} is at most {window} items "
-            "ahead of its consumer",
-            f"at {seconds(call.ended_ms)}, it had sent {call.index + 1}, and node "
-            f"{end.other.node} had taken {taken}", node=end.node, violates="within_window")
+    c.check(False,
+            f"on flow {end.flow.number}, node {end.node} is at most {window} "
+            "items ahead of its consumer",
+            f"at {seconds(call.ended_ms)}, it had sent {call.index + 1}, and "
+            f"node {end.other.node} had taken {taken}", node=end.node,
+            violates="within_window")
     return True
 
 
 def _check_item(c: Cluster, end: End, call: Call) -> bool:
     sends = end.other.queue.sends
-    send = _counterpart(sends.done, list(sends.waiting.values()), call.index)
+    send = _counterpart(sends, call.index)
     if send and send.item == call.item:
         return send.ended is not None
     expected = (f"{end} takes item {call.index + 1} next" if send else
                 f"{end} takes only the {call.index} items that were sent")
     c.check(False, expected,
-            f"at {seconds(call.ended_ms)}, it got {describe_item(call.item, sends)}",
-            node=end.node, violates="item_order")
+            f"at {seconds(call.ended_ms)}, it got "
+            f"{describe_item(call.item, sends)}", node=end.node,
+            violates="item_order")
     return True
 
 
 def _check_clean_end(c: Cluster, end: End, call: Call) -> None:
     producer = end.other
     closed = producer.queue.closed
-    is_closed = closed and (closed.ms <= call.ended_ms + 1 or not is_simulated(c))
+    is_closed = closed and (closed.ms <= call.ended_ms + 1
+                            or not is_simulated(c))
     c.check(is_closed and call.index == producer.sent,
-            f"{end} gets CLOSED only after node {producer.node}'s close, and all its items",
-            f"at {seconds(call.ended_ms)}, it got CLOSED after {call.index} of "
-            f"{producer.sent} items" + ("" if is_closed else ", and without a close"),
-            node=end.node, violates="clean_end")
+            f"{end} gets CLOSED only after node {producer.node}'s close, and "
+            "all its items",
+            f"at {seconds(call.ended_ms)}, it got CLOSED after {call.index} "
+            f"of {producer.sent} items"
+            + ("" if is_closed else ", and without a close"), node=end.node,
+            violates="clean_end")
 
 
 def check_result(c: Cluster, end: End, call: Call) -> None:
     """What a call may return, apart from the safety rules."""
     what = f"a {call.side.verb} at {end}"
     if call.outcome == UNREACHABLE:
-        c.check(call.ended_ms >= end.may_fail_ms or
-                end.may_fail_ms < math.inf and not is_simulated(c),
-                f"{end} does not fail" + (f" before {seconds(end.may_fail_ms)}"
-                                          if end.may_fail_ms < math.inf else ""),
-                f"a {call.side.verb} returned RPC_UNREACHABLE at {seconds(call.ended_ms)}",
-                node=end.node)
+        c.check(call.ended_ms >= end.may_fail_ms
+                or end.may_fail_ms < math.inf and not is_simulated(c),
+                f"{end} does not fail"
+                + (f" before {seconds(end.may_fail_ms)}"
+                   if end.may_fail_ms < math.inf else ""),
+                f"a {call.side.verb} returned RPC_UNREACHABLE at "
+                f"{seconds(call.ended_ms)}", node=end.node)
     elif call.outcome == CLOSED and call.side is end.queue.sends:
-        c.check(end.queue.closed, f"{what} succeeds or waits, because this end has not closed",
+        c.check(end.queue.closed,
+                f"{what} succeeds or waits, because this end has not closed",
                 "it returned CLOSED", node=end.node, rule=step("half-close"))
     elif call.outcome not in (OK, CLOSED) and call.fired_ms is None:
-        c.check(False, f"{what} succeeds or waits", f"it returned {name_of(call.outcome)}",
-                node=end.node)
+        c.check(False, f"{what} succeeds or waits",
+                f"it returned {name_of(call.outcome)}", node=end.node)
     elif call.outcome == OK:
         _check_stays_failed(c, end, call)
 
 
 def _check_stays_failed(c: Cluster, end: End, call: Call) -> None:
     """A receive may still return an item after a send has failed."""
-    sides = {call.side, end.queue.receives}
-    for side in end.queue.sends, end.queue.receives:
-        if side in sides and side.first_failure \
+    for side in call.side, end.queue.receives:
+        if side.first_failure \
                 and side.first_failure.position < call.began.position:
             c.check(False, f"{end} stays failed",
                     f"a {side.verb} returned RPC_UNREACHABLE at "
-                    f"{seconds(side.first_failure.ms)}, and a later {call.side.verb} OK",
-                    node=end.node, rule=step("detect-silence"))
+                    f"{seconds(side.first_failure.ms)}, and a later "
+                    f"{call.side.verb} OK", node=end.node,
+                    rule=step("detect-silence"))
 
 
 def check_deadline(c: Cluster, end: End, call: Call, now_ms: float) -> None:
@@ -178,21 +191,25 @@ def check_deadline(c: Cluster, end: End, call: Call, now_ms: float) -> None:
         observed = f"a {call.side.verb} was still waiting"
     else:
         return
-    c.check(False, f"{end} has failed by {seconds(end.must_fail_ms)}, because {end.why}",
-            f"{observed} at {seconds(until_ms)}", node=end.node,
+    c.check(False,
+            f"{end} has failed by {seconds(end.must_fail_ms)}, because "
+            f"{end.why}", f"{observed} at {seconds(until_ms)}", node=end.node,
             rule=step("detect-silence"))
 
 
 def delays(producer: End) -> Iterator[Tuple[float, str]]:
-    """For each call of one direction: how long it waited when it no longer had to."""
+    """For each call of one direction: how long it waited when it no longer had
+    to."""
     consumer, window = producer.other, producer.flow.window
     sends, receives = producer.queue.sends.done, consumer.queue.receives.done
     for send, receive in zip(sends, receives):
         yield (receive.ended_ms - max(receive.wanted_ms, send.ended_ms),
-               f"item {send.index + 1} reaches the waiting receiver at {consumer}")
+               f"item {send.index + 1} reaches the waiting receiver at "
+               f"{consumer}")
     for receive, send in zip(receives, sends[window:]):
         yield (send.ended_ms - max(send.wanted_ms, receive.ended_ms),
-               f"credit for item {send.index + 1} reaches the waiting sender at {producer}")
+               f"credit for item {send.index + 1} reaches the waiting sender "
+               f"at {producer}")
     closed = producer.queue.closed
     for receive in consumer.queue.receives.failed:
         if receive.outcome == CLOSED and closed:

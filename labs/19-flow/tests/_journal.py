@@ -133,7 +133,7 @@ class Journal:
         while remaining:
             self.read_ms = self._c.now_ms()
             now_us, remaining, data = await self._c.cmd(self._node, "EVENTS",
-                                                         quiet=True)
+                                                        quiet=True)
             if self._offset_ms is None:
                 middle_ms = (self.read_ms + self._c.now_ms()) / 2
                 self._offset_ms = now_us / 1000 - middle_ms
@@ -179,7 +179,8 @@ class Journal:
         return call
 
 
-def check_cancellation(c: Cluster, call: Call, now_ms: float, what: str) -> None:
+def check_cancellation(c: Cluster, call: Call, now_ms: float,
+                       what: str) -> None:
     """For a call whose token has fired, and that may still be waiting."""
     assert call.fired_ms is not None
     rule = "labs/19-flow/chan.h"

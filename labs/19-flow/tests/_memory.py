@@ -26,16 +26,18 @@ async def _taken(c: Cluster, node: int) -> int:
 
 
 async def fast_forward(c: Cluster, producer: int, consumer: int) -> int:
-    """Moves up to 64,000 items through the nodes' only queue, which is at rest. That
-    brings a count near 2^16. They are not recorded, and a design that needs much
-    time or many messages gets fewer. Returns their number."""
-    before, began_ms, frames = await _taken(c, consumer), c.now_ms(), len(c.frames)
+    """Moves up to 64,000 items through the nodes' only queue, which is at
+    rest. That brings a count near 2^16. They are not recorded, and a design
+    that needs much time or many messages gets fewer. Returns their number."""
+    before = await _taken(c, consumer)
+    began_ms, frames = c.now_ms(), len(c.frames)
     count = 0
     for node in producer, consumer:
         await order(c, node, "NOEVENTS", quiet=True)
     while count < 64_000 and c.now_ms() < began_ms + _MAX_MS \
             and len(c.frames) < frames + _MAX_FRAMES:
-        await order(c, producer, "PRODUCE", 0, _ROUND_ITEMS, quiet=True, bytes=1)
+        await order(c, producer, "PRODUCE", 0, _ROUND_ITEMS, quiet=True,
+                    bytes=1)
         await order(c, consumer, "CONSUME", 0, _ROUND_ITEMS, quiet=True)
         count += _ROUND_ITEMS
         while (taken := await _taken(c, consumer)) < before + count:
@@ -43,8 +45,10 @@ async def fast_forward(c: Cluster, producer: int, consumer: int) -> int:
                 return await _taken(c, consumer) > taken
 
             with c.story.quiet():
-                await c.until(has_advanced, f"node {consumer} takes item {taken + 1}")
-    c.note(f"node {consumer} takes {count:,} more items, which the table omits")
+                await c.until(has_advanced,
+                              f"node {consumer} takes item {taken + 1}")
+    c.note(f"node {consumer} takes {count:,} more items, which the table "
+           "omits")
     return count
 
 
@@ -58,7 +62,8 @@ async def heaps(c: Cluster) -> Dict[int, Heap]:
     return dict(zip(c.ids, map(min, zip(*samples))))
 
 
-async def check_no_growth(c: Cluster, before: Dict[int, Heap], what: str) -> None:
+async def check_no_growth(c: Cluster, before: Dict[int, Heap],
+                          what: str) -> None:
     for node, heap in (await heaps(c)).items():
         blocks = heap.blocks - before[node].blocks
         size = heap.peak_bytes - before[node].peak_bytes

@@ -5,8 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Dict, List
 
-from conclave import Cluster
-
 from ._ends import FAILS_WITHIN_MS, End, Flow
 from ._flows import PROGRESS_S, Flows
 from ._journal import CLOSED, UNREACHABLE
@@ -30,13 +28,15 @@ async def copying_links(flows: Flows) -> None:
 
 async def lossy_links(flows: Flows) -> None:
     rng = flows.c.rng
-    await flows.set_lossy_links(0.1, late=rng.choice([(0, 0), (0.1, 700), (0.1, 2900)]),
-                                delay_ms=rng.choice([1, 30, 90]), jitter_ms=10,
-                                dup=rng.choice([0, 0.2]))
+    await flows.set_lossy_links(
+        0.1, late=rng.choice([(0, 0), (0.1, 700), (0.1, 2900)]),
+        delay_ms=rng.choice([1, 30, 90]), jitter_ms=10,
+        dup=rng.choice([0, 0.2]))
 
 
 async def any_links(flows: Flows) -> None:
-    await flows.c.rng.choice([slow_links, copying_links, lossy_links, lossy_links])(flows)
+    await flows.c.rng.choice([slow_links, copying_links, lossy_links,
+                              lossy_links])(flows)
 
 
 async def hiccups(flows: Flows) -> None:
@@ -50,7 +50,8 @@ async def hiccups(flows: Flows) -> None:
             await c.reset(*nodes[1::-1])
     flow = c.rng.choice(flows.all)
     pairs = c.rng.sample([(flow.opener.node, flow.acceptor.node),
-                          (flow.acceptor.node, flow.opener.node)], c.rng.randint(1, 2))
+                          (flow.acceptor.node, flow.opener.node)],
+                         c.rng.randint(1, 2))
     for frm, to in pairs:
         await c.cut_one_way(frm, to)
     await c.sleep(2000)
@@ -72,23 +73,28 @@ class _Direction:
         producer, consumer = self.end, self.end.other
         taken = min(self.count, self.wanted)
         return (consumer.exists and consumer.taken >= taken
-                and producer.sent >= min(self.count, taken + producer.flow.window)
-                and (self.wanted < ALL or consumer.queue.receives.has_returned(CLOSED)))
+                and producer.sent >= min(self.count,
+                                         taken + producer.flow.window)
+                and (self.wanted < ALL
+                     or consumer.queue.receives.has_returned(CLOSED)))
 
 
 class Applications:
-    """Random producers and consumers. With `closes`, all of them reach the end."""
+    """Random producers and consumers. With `closes`, all of them reach the
+    end."""
 
     def __init__(self, flows: Flows, closes: bool):
         self._flows, self._rng, self._closes = flows, flows.c.rng, closes
         self._directions: List[_Direction] = []
-        self.nodes = self._rng.sample(flows.c.ids, 3)  # Most flows join the first two.
+        # Most flows join the first two.
+        self.nodes = self._rng.sample(flows.c.ids, 3)
 
     async def open(self, one: int, other: int) -> Flow:
         rng, flows = self._rng, self._flows
         opener, peer = rng.sample([one, other], 2)
         label = len(flows.all) + 32 * rng.choice([0, rng.getrandbits(27)])
-        flow = await flows.open(opener, peer, rng.choice([1, 2, 3, 8, 8, 30, 256]),
+        flow = await flows.open(opener, peer,
+                                rng.choice([1, 2, 3, 8, 8, 30, 256]),
                                 label=label, waits=False)
         for end in flow.ends:
             await self._start(end)
@@ -112,34 +118,38 @@ class Applications:
 
     async def _start(self, end: End) -> None:
         rng, window = self._rng, end.flow.window
-        count = rng.choice([0, 1, window, window, window + 1, min(3 * window + 5, 300),
-                            min(12 * window, 40)])
+        count = rng.choice([0, 1, window, window, window + 1,
+                            min(3 * window + 5, 300), min(12 * window, 40)])
         options = self._habits(count)
         if rng.random() < 0.4:
             options["bytes"] = rng.choice([0, 1024, 1024])
         if self._closes:
             options["close"] = rng.choice([0, 0, 0, 40, 3000, _LATE_MS])
-        wanted = ALL if self._closes else rng.choice([count, count, count + 1, count // 2])
+        wanted = ALL if self._closes else rng.choice([count, count, count + 1,
+                                                      count // 2])
         await self._flows.produce(end, count, **options)
         await self._flows.consume(end.other, wanted, **self._habits(count))
         self._directions.append(_Direction(end, count, wanted))
 
     async def finish(self) -> None:
-        """Waits for all applications. A flow that may not fail must complete."""
+        """Waits for all applications. A flow that may not fail must
+        complete."""
         flows = self._flows
         for direction in self._directions:
             flow = direction.end.flow
             if direction.end.may_fail_ms > flows.c.now_ms():
-                await flows.until(
-                    lambda: direction.is_done, "the producer and the consumer finish, from "
-                    f"node {direction.end.node} on flow {flow.number}", flow, _LIMIT_S,
-                    quiet=True)
+                await flows.until(lambda: direction.is_done,
+                                  "the producer and the consumer finish, from "
+                                  f"node {direction.end.node} on flow "
+                                  f"{flow.number}", flow, _LIMIT_S, quiet=True)
         for end in self._survivors():
-            await flows.until(lambda: _is_over(end), f"the calls at {end} come to an end",
-                              end.flow, _LIMIT_S, quiet=True)
+            await flows.until(lambda: _is_over(end),
+                              f"the calls at {end} come to an end", end.flow,
+                              _LIMIT_S, quiet=True)
         await flows.idle(500)
         flows.check_delays([flow for flow in flows.all
-                            if flow.opener.may_fail_ms > flows.c.now_ms()], PROGRESS_S * 1000)
+                            if flow.opener.may_fail_ms > flows.c.now_ms()],
+                           PROGRESS_S * 1000)
 
     def _survivors(self) -> List[End]:
         return [end for flow in self._flows.all for end in flow.ends
@@ -151,26 +161,31 @@ class Applications:
             for end in self._survivors():
                 await self._flows.produce(end, 1, close=0)
                 await self._flows.consume(end, 1)
-        self._flows.c.note("every end tries to send, closes, and tries to receive")
+        self._flows.c.note("every end tries to send, closes, and tries to "
+                           "receive")
         await self._flows.idle(200)
         for end in self._survivors():
-            await self._flows.until(lambda: _is_over(end), f"the calls at {end} return",
-                                    end.flow, quiet=True)
+            await self._flows.until(lambda: _is_over(end),
+                                    f"the calls at {end} return", end.flow,
+                                    quiet=True)
 
 
 def _is_over(end: End) -> bool:
     sides = end.queue.sends, end.queue.receives
     return (end.has_ended and not any(side.waiting for side in sides)
-            and (bool(end.queue.closed) or end.queue.sends.has_returned(UNREACHABLE)))
+            and (bool(end.queue.closed)
+                 or end.queue.sends.has_returned(UNREACHABLE)))
 
 
 async def _fault_time(flows: Flows) -> None:
     rng = flows.c.rng
-    await flows.idle(rng.choice([rng.uniform(0, 400), rng.uniform(0, 4000), 6000]))
+    await flows.idle(rng.choice([rng.uniform(0, 400), rng.uniform(0, 4000),
+                                 6000]))
 
 
 async def end_in_silence(flows: Flows, applications: Applications) -> None:
-    """One node crashes, or a link is cut: for a doubtful time, for long, or for good."""
+    """One node crashes, or a link is cut: for a doubtful time, for long, or
+    for good."""
     c = flows.c
     one, other = c.rng.sample(applications.nodes[:2], 2)
     fault = ["crash", "one way", "doubtful", "both ways"][c.seed % 4]
@@ -200,7 +215,7 @@ async def restart(flows: Flows, applications: Applications) -> None:
     await c.sleep(c.rng.choice([0, 0, 3000]))
     await flows.start(one)
     for flow in flows.all:
-        if flow.may_reopen or flow.acceptor.is_lost and not flow.acceptor.exists:
+        if flow.may_reopen:
             await flows.produce(flow.acceptor, 3, close=0)
             await flows.consume(flow.acceptor, ALL)
     for _ in range(3):

@@ -11,8 +11,8 @@ from ._memory import check_no_growth, fast_forward, heaps
 _SIM = ("sim",)
 
 
-@test("A channel keeps its order and its capacity", part="A", points=2, nodes=1,
-      rule=step("bound-channel"))
+@test("A channel keeps its order and its capacity", part="A", points=2,
+      nodes=1, rule=step("bound-channel"))
 async def bounded_channel(c: Cluster) -> None:
     """One producer and one consumer take the lead in turn."""
     journal = Journal(c, NODE)
@@ -25,8 +25,8 @@ async def bounded_channel(c: Cluster) -> None:
         await channel.finish()
 
 
-@test("A channel keeps no old item, and appends to the receiver's buffer", part="A",
-      points=1, nodes=1, worlds=_SIM, needs="bounded_channel",
+@test("A channel keeps no old item, and appends to the receiver's buffer",
+      part="A", points=1, nodes=1, worlds=_SIM, needs="bounded_channel",
       rule=step("bound-channel"))
 async def channel_memory(c: Cluster) -> None:
     """The heap is measured after 1,100 items, and after 66,000."""
@@ -41,7 +41,8 @@ async def channel_memory(c: Cluster) -> None:
     await check_no_growth(c, before, "the items that a channel has carried")
     await order(c, NODE, "SEND", 0, "item")
     reply = await c.cmd(NODE, "RECEIVE", 0, "old ")
-    c.check(reply == b"old item", 'a receive appends "item" to a buffer that holds "old "',
+    c.check(reply == b"old item",
+            'a receive appends "item" to a buffer that holds "old "',
             f"the result is {reply!r}", rule="labs/19-flow/chan.h")
     await channel.finish()
 
@@ -49,10 +50,12 @@ async def channel_memory(c: Cluster) -> None:
 @test("Senders and receivers are served in the order of their calls", part="A",
       points=2, nodes=1, needs="bounded_channel", rule=step("take-turns"))
 async def fan_in_and_out(c: Cluster) -> None:
-    """In a full and in an empty channel, a busy coroutine competes with others that
-    wait behind it. Some calls are cancelled just before or after their turn comes."""
+    """In a full and in an empty channel, a busy coroutine competes with others
+    that wait behind it. Some calls are cancelled just before or after their
+    turn comes."""
     journal = Journal(c, NODE)
-    full, empty = [await Channel.make(c, journal, number, 2) for number in range(2)]
+    full, empty = [await Channel.make(c, journal, number, 2)
+                   for number in range(2)]
     await full.produce(8, bytes=16)
     await empty.consume(6)
     lines = (full, "send", "receive"), (empty, "receive", "send")
@@ -67,7 +70,8 @@ async def fan_in_and_out(c: Cluster) -> None:
         await channel.finish()
 
 
-def _actions(c: Cluster, channel: Channel, favorite: str) -> List[Union[str, int]]:
+def _actions(c: Cluster, channel: Channel,
+             favorite: str) -> List[Union[str, int]]:
     """Cancels mostly the calls whose turn is next."""
     actions: List[Union[str, int]] = []
     for _ in range(c.rng.randint(1, 5)):
@@ -75,7 +79,8 @@ def _actions(c: Cluster, channel: Channel, favorite: str) -> List[Union[str, int
         if action != "cancel":
             actions.append(action)
         elif channel.waiting:
-            actions.append(c.rng.choice(channel.waiting[:c.rng.choice([1, 2, 9])]))
+            actions.append(c.rng.choice(channel.waiting[:c.rng.choice([1, 2,
+                                                                       9])]))
     return actions or [favorite]
 
 
@@ -83,7 +88,8 @@ async def race(c: Cluster, closes: bool) -> None:
     """Each command starts a few random calls and cancellations at once."""
     journal = Journal(c, NODE)
     for number in range(12 if closes else 4):
-        channel = await Channel.make(c, journal, number, c.rng.choice([1, 1, 2, 3]))
+        channel = await Channel.make(c, journal, number,
+                                     c.rng.choice([1, 1, 2, 3]))
         for _ in range(1 if closes else 4):
             favorite, other = c.rng.sample(["send", "receive"], 2)
             await channel.batch(*[favorite] * c.rng.randint(2, 6))
@@ -100,22 +106,24 @@ async def race(c: Cluster, closes: bool) -> None:
         await channel.finish()
 
 
-@test("A cancelled call leaves no trace, whenever its token fires", part="A", points=1,
-      nodes=1, worlds=_SIM, seeds=6, needs="bounded_channel", rule=step("take-turns"))
+@test("A cancelled call leaves no trace, whenever its token fires", part="A",
+      points=1, nodes=1, worlds=_SIM, seeds=6, needs="bounded_channel",
+      rule=step("take-turns"))
 async def random_turns(c: Cluster) -> None:
     """Random sends, receives and cancellations start at the same moment."""
     await race(c, closes=False)
 
 
-@test("Closing a channel wakes every waiter, and keeps the items", part="A", points=2,
-      nodes=1, needs="bounded_channel", rule=step("close-channel"))
+@test("Closing a channel wakes every waiter, and keeps the items", part="A",
+      points=2, nodes=1, needs="bounded_channel", rule=step("close-channel"))
 async def closed_channel(c: Cluster) -> None:
     """A full channel is closed while senders wait, and an empty one while
-    receivers wait. Then a close comes between two calls that serve a waiter."""
+    receivers wait. Then a close comes between two calls that serve a
+    waiter."""
     journal = Journal(c, NODE)
     channel = await Channel.make(c, journal, 0, 2)
     await channel.batch(*["send"] * 5)
-    for action in "close", "receive", "send", "close", "receive", "receive", "receive":
+    for action in "close", "receive", "send", "close", *["receive"] * 3:
         await channel.batch(action)
     await channel.finish()
 
@@ -124,15 +132,17 @@ async def closed_channel(c: Cluster) -> None:
     await channel.batch("close")
     await channel.finish()
 
-    for number, (waits, serves) in enumerate([("send", "receive"), ("receive", "send")], 2):
+    for number, (waits, serves) in enumerate(
+            [("send", "receive"), ("receive", "send")], 2):
         channel = await Channel.make(c, journal, number, 1)
         await channel.batch(*[waits] * 4)
         await channel.batch(serves, "close", serves)
         await channel.finish()
 
 
-@test("A close loses no item, whatever happens at the same moment", part="A", points=1,
-      nodes=1, worlds=_SIM, seeds=6, needs="closed_channel", rule=step("close-channel"))
+@test("A close loses no item, whatever happens at the same moment", part="A",
+      points=1, nodes=1, worlds=_SIM, seeds=6, needs="closed_channel",
+      rule=step("close-channel"))
 async def random_channel(c: Cluster) -> None:
     """A close runs amid random sends, receives and cancellations."""
     await race(c, closes=True)

@@ -14,7 +14,8 @@ _SIM = ("sim",)
 @test("A flow carries items in both directions", part="B", points=2, nodes=2,
       rule=step("stream-items"))
 async def both_directions(c: Cluster) -> None:
-    """On one flow the acceptor sends first. On another, the opener sends at once."""
+    """On one flow the acceptor sends first. On another, the opener sends at
+    once."""
     async with Flows(c) as flows:
         flow = await flows.open(1, 2, window=64)
         for count in 1, 20:
@@ -35,7 +36,8 @@ async def many_flows(c: Cluster) -> None:
         for node, peer in pairs:
             await flows.open(node, peer, window=256, label=0)
         while (number := len(flows.all)) < 32:
-            await flows.open(*c.rng.choice(pairs), window=c.rng.choice([4, 256]),
+            await flows.open(*c.rng.choice(pairs),
+                             window=c.rng.choice([4, 256]),
                              label=2 ** 32 - 32 + number, waits=False)
         ends = [end for flow in flows.all for end in flow.ends]
         with c.story.quiet():
@@ -48,14 +50,16 @@ async def many_flows(c: Cluster) -> None:
                           "every end has taken 3 items")
         end = flows.all[0].opener
         await order(c, end.node, "SEND", end.number, "item")
-        reply = await c.cmd(end.other.node, "RECEIVE", end.other.number, "old ")
-        c.check(reply == b"old item" or not is_simulated(c) and reply == "RPC_TIMEOUT",
+        reply = await c.cmd(end.other.node, "RECEIVE", end.other.number,
+                            "old ")
+        c.check(reply == b"old item"
+                or not is_simulated(c) and reply == "RPC_TIMEOUT",
                 'a receive appends "item" to a buffer that holds "old "',
                 f"the result is {reply!r}", rule="labs/19-flow/flow.h")
 
 
-@test("A producer stays one window ahead of a slow consumer", part="B", points=2, nodes=2,
-      needs="both_directions", rule=step("grant-credit"))
+@test("A producer stays one window ahead of a slow consumer", part="B",
+      points=2, nodes=2, needs="both_directions", rule=step("grant-credit"))
 async def slow_consumer(c: Cluster) -> None:
     """The consumer takes a few items at a time, and stops in between."""
     async with Flows(c) as flows:
@@ -70,11 +74,12 @@ async def slow_consumer(c: Cluster) -> None:
                 await flows.fills(end)
 
 
-@test("A cancelled call neither moves an item nor changes the credit", part="B", points=2,
-      nodes=2, worlds=_SIM, needs="slow_consumer", rule=step("grant-credit"))
+@test("A cancelled call neither moves an item nor changes the credit",
+      part="B", points=2, nodes=2, worlds=_SIM, needs="slow_consumer",
+      rule=step("grant-credit"))
 async def cancelled_calls(c: Cluster) -> None:
-    """At each end, waiting calls time out or are cancelled, and some calls start
-    with a token that has fired. Then the flow is used again."""
+    """At each end, waiting calls time out or are cancelled, and some calls
+    start with a token that has fired. Then the flow is used again."""
     async with Flows(c, is_about_cancelling=True) as flows:
         await slow_links(flows)
         flow = await flows.open(1, 2, window=3)
@@ -99,7 +104,8 @@ async def cancelled_calls(c: Cluster) -> None:
 @test("A full window delays nothing else", part="B", points=1, nodes=2,
       needs="slow_consumer", rule=step("grant-credit"))
 async def independent_flows(c: Cluster) -> None:
-    """Five windows of 256 large items are full, and their consumers take nothing."""
+    """Five windows of 256 large items are full, and their consumers take
+    nothing."""
     async with Flows(c) as flows:
         for opener, peer in (1, 2), (2, 1), (1, 2), (1, 2), (2, 1):
             await flows.open(opener, peer, window=256)
@@ -119,24 +125,28 @@ async def independent_flows(c: Cluster) -> None:
 
 
 async def check_rate(flows: Flows, end: End, size: int) -> float:
-    """For a direction at rest, with a window of 64. Returns its items per second."""
+    """For a direction at rest, with a window of 64. Returns its items per
+    second."""
     c, consumer = flows.c, end.other
     began_ms, before = c.now_ms(), consumer.taken
     await flows.produce(end, 2000, bytes=size)
     await flows.consume(consumer, 2000)
-    await flows.until(lambda: consumer.taken == before + 2000 or c.now_ms() > began_ms + 12_000,
+    await flows.until(lambda: consumer.taken == before + 2000
+                      or c.now_ms() > began_ms + 12_000,
                       "the items arrive", end.flow, quiet=True)
-    times = [call.ended_ms - began_ms for call in consumer.queue.receives.done[before:]]
+    times = [call.ended_ms - began_ms
+             for call in consumer.queue.receives.done[before:]]
     count = sum(ms <= 12_000 for ms in times)
-    c.check(count == 2000, f"node {consumer.node} takes 2,000 items within 12 s",
+    c.check(count == 2000,
+            f"node {consumer.node} takes 2,000 items within 12 s",
             f"it took {count}", rule=step("fill-link"),
-            hint="Count the items that travel in one round trip, and the credit that "
-            "returns in one.")
+            hint="Count the items that travel in one round trip, and the "
+            "credit that returns in one.")
     return 2000_000 / times[-1]
 
 
-@test("A flow carries many items per round trip", part="B", points=2, nodes=2, worlds=_SIM,
-      needs="slow_consumer", rule=step("fill-link"))
+@test("A flow carries many items per round trip", part="B", points=2, nodes=2,
+      worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
 async def long_link(c: Cluster) -> str:
     """A round trip takes 50 ms. Each direction carries 2,000 items."""
     async with Flows(c) as flows:
@@ -153,15 +163,17 @@ async def check_quiet(flows: Flows, state: str) -> None:
     count = len(frames) / 10 / len(flows.all)
     size = sum(frame.size for frame in frames) / 10 / len(flows.all)
     flows.c.check(count <= 50 and size <= 10_000,
-                  f"while {state}, a flow causes at most 50 requests and replies, and 10,000 "
-                  "bytes, per second", f"it caused {count:.0f}, and {size:,.0f} bytes",
+                  f"while {state}, a flow causes at most 50 requests and "
+                  "replies, and 10,000 bytes, per second",
+                  f"it caused {count:.0f}, and {size:,.0f} bytes",
                   rule=step("fill-link"))
 
 
-@test("A flow is nearly silent while no item moves", part="B", points=1, nodes=2,
-      worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
+@test("A flow is nearly silent while no item moves", part="B", points=1,
+      nodes=2, worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
 async def quiet_flows(c: Cluster) -> None:
-    """The flow is unused, then its consumers wait, and then its producers do."""
+    """The flow is unused, then its consumers wait, and then its producers
+    do."""
     async with Flows(c) as flows:
         flow = await flows.open(1, 2, window=64)
         await check_quiet(flows, "it is unused")
@@ -175,10 +187,11 @@ async def quiet_flows(c: Cluster) -> None:
         await check_quiet(flows, "both windows are full")
 
 
-@test("A flow does not keep the items that it has carried", part="B", points=1, nodes=2,
-      worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
+@test("A flow does not keep the items that it has carried", part="B", points=1,
+      nodes=2, worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
 async def flow_memory(c: Cluster) -> None:
-    """The heaps are measured after 1,100 items each way, and after up to 66,000."""
+    """The heaps are measured after 1,100 items each way, and after up to
+    66,000."""
     async with Flows(c) as flows:
         flow = await flows.open(1, 2, window=200)
         for end in flow.ends:
@@ -191,11 +204,12 @@ async def flow_memory(c: Cluster) -> None:
         await check_no_growth(c, before, "the items that a flow has carried")
 
 
-@test("A single item, and the credit for one, travel at once", part="B", points=1, nodes=2,
-      worlds=_SIM, needs="slow_consumer", rule=step("fill-link"))
+@test("A single item, and the credit for one, travel at once", part="B",
+      points=1, nodes=2, worlds=_SIM, needs="slow_consumer",
+      rule=step("fill-link"))
 async def prompt_delivery(c: Cluster) -> None:
-    """A round trip takes 50 ms. Single items are sent to a waiting consumer, and
-    then taken from a full window, at short and at long intervals."""
+    """A round trip takes 50 ms. Single items are sent to a waiting consumer,
+    and then taken from a full window, at short and at long intervals."""
     async with Flows(c) as flows:
         await slow_links(flows)
         flow = await flows.open(1, 2, window=PROMPT_WINDOW)
@@ -211,15 +225,17 @@ async def prompt_delivery(c: Cluster) -> None:
         flows.check_delays([flow], PROMPT_MS)
 
 
-@test("Items and credit travel promptly, whatever the applications do", part="B", points=1,
-      ids=IDS, worlds=_SIM, seeds=5, needs="slow_consumer", rule=step("fill-link"))
+@test("Items and credit travel promptly, whatever the applications do",
+      part="B", points=1, ids=IDS, worlds=_SIM, seeds=5, needs="slow_consumer",
+      rule=step("fill-link"))
 async def random_applications(c: Cluster) -> None:
-    """Six flows have random windows, sizes, bursts, pauses and timeouts. A round
-    trip takes 50 ms."""
+    """Six flows have random windows, sizes, bursts, pauses and timeouts. A
+    round trip takes 50 ms."""
     async with Flows(c) as flows:
         await slow_links(flows)
         applications = Applications(flows, closes=False)
         await applications.open_several(6)
         await applications.finish()
-        flows.check_delays([flow for flow in flows.all if flow.window <= PROMPT_WINDOW],
+        flows.check_delays([flow for flow in flows.all
+                            if flow.window <= PROMPT_WINDOW],
                            PROMPT_MS)

@@ -7,8 +7,9 @@ from conclave import Cluster, test
 from ._ends import End, Flow
 from ._flows import Flows
 from ._journal import CLOSED, UNREACHABLE, step
-from ._random import (ALL, IDS, PROMPT_MS, Applications, any_links, check_the_end,
-                      end_in_silence, hiccups, restart, slow_links)
+from ._random import (ALL, IDS, PROMPT_MS, Applications, any_links,
+                      check_the_end, end_in_silence, hiccups, restart,
+                      slow_links)
 from .credit import check_quiet
 
 _SIM = ("sim",)
@@ -28,13 +29,15 @@ async def upload_then_answer(c: Cluster) -> None:
             await flows.produce(client, 4, close=0)
             await flows.produce(client, 1, close=0)
             await flows.until(lambda: client.queue.sends.has_returned(CLOSED),
-                              f"a send at {client} returns CLOSED after the close", client.flow)
+                              f"a send at {client} returns CLOSED after the "
+                              "close", client.flow)
             await flows.idle(300)
             await flows.consume(server, ALL)
             await flows.gets_closed(server)
             await flows.consume(server, 1)
             await flows.until(lambda: len(server.queue.receives.failed) == 2,
-                              f"another receive at {server} returns CLOSED", server.flow)
+                              f"another receive at {server} returns CLOSED",
+                              server.flow)
             await flows.consume(client, ALL)
             await flows.produce(server, 20)
             await flows.takes(client, 20)
@@ -52,11 +55,12 @@ async def _open_and_close(flows: Flows, count: int, window: int = 5) -> Flow:
     return flow
 
 
-@test("A closed flow falls silent, and keeps its unread items", part="D", points=2, nodes=2,
-      worlds=_SIM, seeds=3, needs="upload_then_answer", rule=step("half-close"))
+@test("A closed flow falls silent, and keeps its unread items", part="D",
+      points=2, nodes=2, worlds=_SIM, seeds=3, needs="upload_then_answer",
+      rule=step("half-close"))
 async def closed_flows(c: Cluster) -> None:
-    """Flows are closed right after their last items, while a link is cut or its
-    messages are seconds late. The consumers start long afterwards."""
+    """Flows are closed right after their last items, while a link is cut or
+    its messages are seconds late. The consumers start long afterwards."""
     async with Flows(c) as flows:
         flow = await flows.open(1, 2, window=4)
         await flows.close(flow.at(c.rng.choice(c.ids)))
@@ -89,11 +93,12 @@ async def closed_flows(c: Cluster) -> None:
                 await flows.gets_closed(end)
 
 
-@test("A close never overtakes an item, and always arrives", part="D", points=2, ids=IDS,
-      worlds=_SIM, seeds=8, needs="upload_then_answer", rule=step("half-close"))
+@test("A close never overtakes an item, and always arrives", part="D",
+      points=2, ids=IDS, worlds=_SIM, seeds=8, needs="upload_then_answer",
+      rule=step("half-close"))
 async def random_closes(c: Cluster) -> None:
-    """Six flows have random applications, which close early or late. The links are
-    bad, connections break, and a link is cut for two seconds."""
+    """Six flows have random applications, which close early or late. The links
+    are bad, connections break, and a link is cut for two seconds."""
     async with Flows(c) as flows:
         await any_links(flows)
         applications = Applications(flows, closes=True)
@@ -102,8 +107,10 @@ async def random_closes(c: Cluster) -> None:
         await check_the_end(flows, applications)
 
 
-async def _open_in_every_state(flows: Flows, node: int, peer: int) -> List[End]:
-    """Returns the node's ends. Their calls can end only by the peer's doing."""
+async def _open_in_every_state(flows: Flows, node: int,
+                               peer: int) -> List[End]:
+    """Returns the node's ends. Their calls can end only by the peer's
+    doing."""
     ends = []
     for opener, acceptor in (node, peer), (peer, node):
         unused, full, uploaded, answering, downloading, trickling = [
@@ -120,9 +127,10 @@ async def _open_in_every_state(flows: Flows, node: int, peer: int) -> List[End]:
             for end in full, uploaded, downloading:
                 await flows.consume(end, ALL)
             await flows.takes(downloading, 3)
-        flows.c.note(f"node {node}'s ends of flows {unused.number} to {trickling.number} are: "
-                     "unused; out of credit; closed, and waiting for an answer; answering a "
-                     "closed peer; waiting for more items; sending slowly")
+        flows.c.note(f"node {node}'s ends of flows {unused.number} to "
+                     f"{trickling.number} are: unused; out of credit; closed, "
+                     "and waiting for an answer; answering a closed peer; "
+                     "waiting for more items; sending slowly")
         ends += [unused, full, uploaded, answering, downloading, trickling]
     return ends
 
@@ -136,25 +144,29 @@ async def _check_failed(flows: Flows, ends: List[End]) -> None:
 
     for end in ends:
         if end.queue.sends.last or end.queue.receives.last:
-            await flows.until(lambda: has_failed(end), f"{end} fails", end.flow, 35, quiet=True)
+            await flows.until(lambda: has_failed(end), f"{end} fails",
+                              end.flow, 35, quiet=True)
     with flows.c.story.quiet():
         for end in ends:
             await flows.consume(end, ALL)
-    flows.c.note("each of these ends receives until it gets an error, and then sends")
+    flows.c.note("each of these ends receives until it gets an error, and "
+                 "then sends")
     for end in ends:
-        await flows.until(lambda: end.has_ended, f"a receive at {end} fails", end.flow, quiet=True)
+        await flows.until(lambda: end.has_ended, f"a receive at {end} fails",
+                          end.flow, quiet=True)
     with flows.c.story.quiet():
         for end in ends:
             await flows.produce(end, 1)
     await flows.idle(200)
 
 
-@test("A flow outlives an idle application and a short cut", part="D", points=2, nodes=2,
-      worlds=_SIM, seeds=5, wraps_ms=20_000, needs="upload_then_answer",
-      rule=step("detect-silence"))
+@test("A flow outlives an idle application and a short cut", part="D",
+      points=2, nodes=2, worlds=_SIM, seeds=5, wraps_ms=20_000,
+      needs="upload_then_answer", rule=step("detect-silence"))
 async def slow_is_not_dead(c: Cluster) -> None:
-    """For up to two minutes, flows are unused, full or half closed. The link is cut for five
-    seconds, three times, and a flow is opened during each cut. Only then does node 2 crash."""
+    """For up to two minutes, flows are unused, full or half closed. The link
+    is cut for five seconds, three times, and a flow is opened during each cut.
+    Only then does node 2 crash."""
     async with Flows(c) as flows:
         ends = [(await flows.open(opener, peer, window=4)).at(1)
                 for opener, peer in [(1, 2), (2, 1)] * 2]
@@ -183,8 +195,8 @@ async def slow_is_not_dead(c: Cluster) -> None:
 @test("A flow fails if its peer crashes", part="D", points=2, nodes=3,
       needs="upload_then_answer", rule=step("detect-silence"))
 async def crashed_peer(c: Cluster) -> None:
-    """Node 2 crashes while node 1's ends are in various states. Node 1 then opens
-    another flow to it, and keeps one with node 3 busy."""
+    """Node 2 crashes while node 1's ends are in various states. Node 1 then
+    opens another flow to it, and keeps one with node 3 busy."""
     async with Flows(c) as flows:
         ends = await _open_in_every_state(flows, 1, 2)
         healthy = await flows.open(1, 3, window=2)
@@ -203,20 +215,21 @@ async def crashed_peer(c: Cluster) -> None:
             flows.check_delays([healthy], PROMPT_MS)
 
 
-@test("A cut flow fails at both ends, neither early nor as a clean end", part="D", points=2,
-      nodes=2, worlds=_SIM, seeds=5, wraps_ms=6000, needs="upload_then_answer",
-      rule=step("detect-silence"))
+@test("A cut flow fails at both ends, neither early nor as a clean end",
+      part="D", points=2, nodes=2, worlds=_SIM, seeds=5, wraps_ms=6000,
+      needs="upload_then_answer", rule=step("detect-silence"))
 async def silent_peer(c: Cluster) -> None:
-    """The link to node 1 is cut, and in one of three seeds the link from it too. Just
-    before and after that, node 2 sends its last items and closes. In two of three
-    seeds, the link returns after node 1's ends have failed."""
+    """The link to node 1 is cut, and in one of three seeds the link from it
+    too. Just before and after that, node 2 sends its last items and closes. In
+    two of three seeds, the link returns after node 1's ends have failed."""
     async with Flows(c) as flows:
         ends = await _open_in_every_state(flows, 1, 2)
         busy = await flows.open(1, 2, window=4)
         for end in busy.ends:
             await flows.produce(end, 100, pause=100, bytes=16)
             await flows.consume(end, ALL)
-        torn = [await flows.open(*c.rng.sample(c.ids, 2), window) for window in (256, 8) * 2]
+        torn = [await flows.open(opener, peer, window) for window in (256, 8)
+                for opener, peer in ((1, 2), (2, 1))]
         await flows.idle(c.rng.uniform(2000, 3000))
         await flows.set_links(delay_ms=25, loss=c.rng.choice([0, 0.3]))
         for flow in torn:
@@ -228,7 +241,8 @@ async def silent_peer(c: Cluster) -> None:
             for end in busy.ends:
                 end.may_fail_ms += _EARLIEST_FAILURE_MS
         await flows.produce(ends[4].other, 1, close=0)
-        await _check_failed(flows, [*ends, busy.opener, *(flow.at(1) for flow in torn)])
+        await _check_failed(
+            flows, [*ends, busy.opener, *(flow.at(1) for flow in torn)])
         if c.seed % 3 < 2:
             await c.heal()
         await flows.idle(15_000)
@@ -243,12 +257,12 @@ async def silent_peer(c: Cluster) -> None:
             await flows.check_no_requests()
 
 
-@test("Flows fail on time and for good, whatever their state", part="D", points=1, ids=IDS,
-      worlds=_SIM, seeds=12, wraps_ms=5000, needs="upload_then_answer",
-      rule=step("detect-silence"))
+@test("Flows fail on time and for good, whatever their state", part="D",
+      points=1, ids=IDS, worlds=_SIM, seeds=12, wraps_ms=5000,
+      needs="upload_then_answer", rule=step("detect-silence"))
 async def random_failures(c: Cluster) -> None:
-    """Six flows have random applications on random links. A node crashes, or a link
-    is cut in one or both directions, and may return."""
+    """Six flows have random applications on random links. A node crashes, or a
+    link is cut in one or both directions, and may return."""
     async with Flows(c) as flows:
         await any_links(flows)
         applications = Applications(flows, closes=True)
@@ -257,12 +271,13 @@ async def random_failures(c: Cluster) -> None:
         await check_the_end(flows, applications)
 
 
-@test("A restart ends the old flows, and new ones work", part="D", points=2, nodes=2,
-      worlds=_SIM, needs="upload_then_answer", rule=step("outlive-restarts"))
+@test("A restart ends the old flows, and new ones work", part="D", points=2,
+      nodes=2, worlds=_SIM, needs="upload_then_answer",
+      rule=step("outlive-restarts"))
 async def restarted_peer(c: Cluster) -> None:
-    """Node 2 restarts at once, twice. Each time, both nodes open new flows, with
-    the labels of old ones, and keep them busy. Before a third restart, a download
-    begins while all replies come too late."""
+    """Node 2 restarts at once, twice. Each time, both nodes open new flows,
+    with the labels of old ones, and keep them busy. Before a third restart, a
+    download begins while all replies come too late."""
     async with Flows(c) as flows:
         ends = await _open_in_every_state(flows, 1, 2)
         await flows.idle(5000)
@@ -292,8 +307,9 @@ async def restarted_peer(c: Cluster) -> None:
         await flows.idle(16_000)
 
 
-@test("No flow continues across a restart, whatever its state", part="D", points=1, ids=IDS,
-      worlds=_SIM, seeds=10, needs="upload_then_answer", rule=step("outlive-restarts"))
+@test("No flow continues across a restart, whatever its state", part="D",
+      points=1, ids=IDS, worlds=_SIM, seeds=10, needs="upload_then_answer",
+      rule=step("outlive-restarts"))
 async def random_restarts(c: Cluster) -> None:
     """Six flows have random applications on random links. A node restarts, and
     three more flows are opened."""

@@ -5,14 +5,15 @@ from conclave import Cluster, test
 from ._flows import Flows
 from ._journal import step
 from ._memory import check_no_growth, heaps
-from ._random import IDS, Applications, copying_links, hiccups, lossy_links, slow_links
+from ._random import (IDS, Applications, copying_links, hiccups, lossy_links,
+                      slow_links)
 from .credit import check_quiet, check_rate
 
 _SIM = ("sim",)
 
 
-@test("A copy of a message gives no extra flow, item or credit", part="C", points=2, nodes=2,
-      needs="slow_consumer", rule=step("ignore-copies"))
+@test("A copy of a message gives no extra flow, item or credit", part="C",
+      points=2, nodes=2, needs="slow_consumer", rule=step("ignore-copies"))
 async def doubled_messages(c: Cluster) -> None:
     """Every message arrives twice."""
     async with Flows(c) as flows:
@@ -27,11 +28,12 @@ async def doubled_messages(c: Cluster) -> None:
                 await flows.fills(end)
 
 
-@test("Flows keep their order and window when messages overtake each other", part="C",
-      points=2, ids=IDS, worlds=_SIM, seeds=6, needs="slow_consumer",
+@test("Flows keep their order and window when messages overtake each other",
+      part="C", points=2, ids=IDS, worlds=_SIM, seeds=6, needs="slow_consumer",
       rule=step("ignore-copies"))
 async def random_copies(c: Cluster) -> None:
-    """Six flows have random applications. Links duplicate and reorder messages."""
+    """Six flows have random applications. Links duplicate and reorder
+    messages."""
     async with Flows(c) as flows:
         await copying_links(flows)
         applications = Applications(flows, closes=False)
@@ -39,12 +41,12 @@ async def random_copies(c: Cluster) -> None:
         await applications.finish()
 
 
-@test("Items and credit survive the loss of their messages", part="C", points=3, nodes=2,
-      needs="slow_consumer", rule=step("survive-losses"))
+@test("Items and credit survive the loss of their messages", part="C",
+      points=3, nodes=2, needs="slow_consumer", rule=step("survive-losses"))
 async def short_cuts(c: Cluster) -> None:
-    """In both directions of two flows, items are sent or taken while one link is
-    cut for two seconds. Afterwards the applications only wait. Then connections
-    break during a transfer."""
+    """In both directions of two flows, items are sent or taken while one link
+    is cut for two seconds. Afterwards the applications only wait. Then
+    connections break during a transfer."""
     async with Flows(c) as flows:
         sending, taking = [await flows.open(1, 2, window=4) for _ in range(2)]
         for end in taking.ends:
@@ -73,8 +75,9 @@ async def short_cuts(c: Cluster) -> None:
             await flows.takes(end, 16)
 
 
-@test("A flow can be opened before its peer is reachable", part="C", points=1, nodes=2,
-      worlds=_SIM, start=False, needs="slow_consumer", rule=step("survive-losses"))
+@test("A flow can be opened before its peer is reachable", part="C", points=1,
+      nodes=2, worlds=_SIM, start=False, needs="slow_consumer",
+      rule=step("survive-losses"))
 async def late_peer(c: Cluster) -> None:
     """Flows are opened before the peer starts, during a cut of each link, and
     while messages are seconds late. Half of them have no item to send."""
@@ -105,8 +108,9 @@ async def late_peer(c: Cluster) -> None:
         await finish_two()
 
 
-@test("Outages leave no trace in a flow's memory, speed or traffic", part="C", points=1, nodes=2, worlds=_SIM,
-      needs="short_cuts", rule=step("survive-losses"))
+@test("Outages leave no trace in a flow's memory, speed or traffic", part="C",
+      points=1, nodes=2, worlds=_SIM, needs="short_cuts",
+      rule=step("survive-losses"))
 async def after_outages(c: Cluster) -> None:
     """The heaps are measured before and after 30 cuts, during which both ends
     send."""
@@ -123,18 +127,20 @@ async def after_outages(c: Cluster) -> None:
                     await flows.consume(end, 1)
                 await c.sleep(1900)
                 await c.heal()
-                await flows.until(lambda: all(end.taken == 1101 + number for end in flow.ends),
+                await flows.until(lambda: all(end.taken == 1101 + number
+                                              for end in flow.ends),
                                   "the items of a cut arrive after it", flow)
                 await c.sleep(1500)
-        c.note("30 times, a link is cut for 1.9 s, and both ends send and take an item")
+        c.note("30 times, a link is cut for 1.9 s, and both ends send and "
+               "take an item")
         await check_no_growth(c, before, "30 cuts")
         await slow_links(flows)
         await check_rate(flows, flow.opener, size=16)
         await check_quiet(flows, "it is idle again")
 
 
-@test("Flows deliver everything on lossy links", part="C", points=2, ids=IDS, worlds=_SIM,
-      seeds=8, needs="slow_consumer", rule=step("survive-losses"))
+@test("Flows deliver everything on lossy links", part="C", points=2, ids=IDS,
+      worlds=_SIM, seeds=8, needs="slow_consumer", rule=step("survive-losses"))
 async def random_losses(c: Cluster) -> None:
     """Six flows have random applications. Messages are lost or seconds late,
     connections break, and a link is cut for two seconds."""

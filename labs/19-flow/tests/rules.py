@@ -1,4 +1,5 @@
-"""The safety rules. The checks in _channel.py and _ends.py enforce them."""
+"""The safety rules. The checks in _channel.py, _ends.py and _observer.py
+enforce them."""
 
 from conclave import Cluster, rule
 
