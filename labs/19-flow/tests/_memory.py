@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Dict, NamedTuple
 
-from conclave import Cluster
+from conclave import Cluster, coroutines
 
 from ._journal import order
 
@@ -18,6 +18,7 @@ _MAX_MS = 60_000
 class Heap(NamedTuple):
     blocks: int
     peak_bytes: int
+    coroutines: int
 
 
 async def _taken(c: Cluster, node: int) -> int:
@@ -52,13 +53,17 @@ async def fast_forward(c: Cluster, producer: int, consumer: int) -> int:
     return count
 
 
+async def _heap(c: Cluster, node: int) -> Heap:
+    blocks, peak_bytes = await c.cmd(node, "SIM.HEAP", quiet=True)
+    return Heap(blocks, peak_bytes, await coroutines(c, node))
+
+
 async def heaps(c: Cluster) -> Dict[int, Heap]:
     """The lowest of a few samples, because calls in flight hold blocks too."""
     samples = []
     for _ in range(4):
         await c.sleep(370)
-        samples.append([Heap(*await c.cmd(node, "SIM.HEAP", quiet=True))
-                        for node in c.ids])
+        samples.append([await _heap(c, node) for node in c.ids])
     return dict(zip(c.ids, map(min, zip(*samples))))
 
 
@@ -66,10 +71,12 @@ async def check_no_growth(c: Cluster, before: Dict[int, Heap],
                           what: str) -> None:
     for node, heap in (await heaps(c)).items():
         blocks = heap.blocks - before[node].blocks
+        stacks = heap.coroutines - before[node].coroutines
         size = heap.peak_bytes - before[node].peak_bytes
-        c.check(blocks <= _SPARE_BLOCKS and size <= _SPARE_BYTES,
+        c.check(max(blocks, stacks) <= _SPARE_BLOCKS and size <= _SPARE_BYTES,
                 f"node {node}'s memory does not grow with {what}",
-                f"its heap has {blocks} more blocks, and its peak has risen "
-                f"by {size:,} bytes", node=node,
+                f"it has {blocks} more heap blocks and {stacks} more "
+                f"coroutines, and its peak has risen by {size:,} bytes",
+                node=node,
                 hint="Check that each item and each buffer is freed or used "
                 "again, on every path.")

@@ -112,6 +112,12 @@ async def race(c: Cluster, closes: bool) -> None:
 async def random_turns(c: Cluster) -> None:
     """Random sends, receives and cancellations start at the same moment."""
     await race(c, closes=False)
+    channel = await Channel.make(c, Journal(c, NODE), 31, 1)
+    before = await heaps(c)
+    for action in "receive", "send":
+        await channel.batch(*[action] * 40)
+        await channel.finish()
+    await check_no_growth(c, before, "cancelled calls")
 
 
 @test("Closing a channel wakes every waiter, and keeps the items", part="A",

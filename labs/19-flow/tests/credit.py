@@ -99,6 +99,17 @@ async def cancelled_calls(c: Cluster) -> None:
             await flows.fills(end)
             await order(c, end.node, "HALT")
             await flows.carries(end, 5)
+        await flows.produce(flow.opener, 3, bytes=16)
+        await flows.fills(flow.opener)
+        before = await heaps(c)
+        with c.story.quiet():
+            for _ in range(15):
+                await flows.produce(flow.opener, 1, timeout=0, bytes=16)
+                await flows.consume(flow.opener, 1, timeout=0)
+                await flows.idle(30)
+                await order(c, 1, "HALT")
+        c.note("many more of node 1's sends and receives are cancelled")
+        await check_no_growth(c, before, "cancelled calls")
 
 
 @test("A full window delays nothing else", part="B", points=1, nodes=2,
@@ -239,3 +250,4 @@ async def random_applications(c: Cluster) -> None:
         flows.check_delays([flow for flow in flows.all
                             if flow.window <= PROMPT_WINDOW],
                            PROMPT_MS)
+        await check_quiet(flows, "its applications have stopped")

@@ -164,13 +164,15 @@ async def _check_failed(flows: Flows, ends: List[End]) -> None:
       points=2, nodes=2, worlds=_SIM, seeds=5, wraps_ms=20_000,
       needs="upload_then_answer", rule=step("detect-silence"))
 async def slow_is_not_dead(c: Cluster) -> None:
-    """For up to two minutes, flows are unused, full or half closed. The link
-    is cut for five seconds, three times, and a flow is opened during each cut.
-    Only then does node 2 crash."""
+    """For up to two minutes, flows are unused, full, half closed or not read.
+    The link is cut four times, and flows are opened meanwhile. Only then does
+    node 2 crash."""
     async with Flows(c) as flows:
         ends = [(await flows.open(opener, peer, window=4)).at(1)
                 for opener, peer in [(1, 2), (2, 1)] * 2]
         await flows.produce(ends[1], 6)
+        unread = await flows.open(1, 2, window=64)
+        await flows.produce(c.rng.choice(unread.ends), 64, pause=300, bytes=16)
         await flows.close(ends[2])
         await flows.close(ends[3].other)
         await c.jump_wall(1, 3_600_000)
@@ -182,6 +184,12 @@ async def slow_is_not_dead(c: Cluster) -> None:
             await c.heal()
             await flows.carries(flow.acceptor, 6)
             await flows.idle(c.rng.uniform(5000, 9000))
+        await c.cut(1, 2)
+        await c.reset(1, 2)
+        await c.reset(2, 1)
+        await c.sleep(3000)
+        await c.heal()
+        await flows.idle(3000)
         await flows.consume(ends[1].other, 6)
         await flows.takes(ends[1].other, 6)
         for end in *ends[0].flow.ends, ends[1].other, ends[2].other, ends[3]:
@@ -224,6 +232,7 @@ async def silent_peer(c: Cluster) -> None:
     two of three seeds, the link returns after node 1's ends have failed."""
     async with Flows(c) as flows:
         ends = await _open_in_every_state(flows, 1, 2)
+        untouched = await flows.open(1, 2, window=4)
         busy = await flows.open(1, 2, window=4)
         for end in busy.ends:
             await flows.produce(end, 100, pause=100, bytes=16)
@@ -243,11 +252,12 @@ async def silent_peer(c: Cluster) -> None:
         await flows.produce(ends[4].other, 1, close=0)
         await _check_failed(
             flows, [*ends, busy.opener, *(flow.at(1) for flow in torn)])
+        await flows.idle(max(0, untouched.opener.must_fail_ms - c.now_ms()))
         if c.seed % 3 < 2:
             await c.heal()
         await flows.idle(15_000)
         with c.story.quiet():
-            for end in ends:
+            for end in *ends, untouched.opener:
                 for side in end, end.other:
                     await flows.produce(side, 1)
                     await flows.consume(side, ALL)
@@ -283,9 +293,11 @@ async def restarted_peer(c: Cluster) -> None:
         await flows.idle(5000)
         for _ in range(2):
             await flows.crash(2, was_heard=flows.all)
+            early = await flows.open(1, 2, window=4, waits=False)
             await flows.start(2)
             await flows.idle(1000)
-            new = [await flows.open(2, 1, window=4, label=6),
+            new = [early,
+                   await flows.open(2, 1, window=4, label=6),
                    await flows.open(1, 2, window=4, label=0)]
             for flow in new:
                 for end in flow.ends:

@@ -39,6 +39,9 @@ async def random_copies(c: Cluster) -> None:
         applications = Applications(flows, closes=False)
         await applications.open_several(6)
         await applications.finish()
+        await c.heal()
+        with c.aside():
+            await check_quiet(flows, "its applications have stopped")
 
 
 @test("Items and credit survive the loss of their messages", part="C",
