@@ -168,8 +168,8 @@ async def long_link(c: Cluster) -> str:
     return f"{rate:,.0f} items per second; the window allows 1,280"
 
 
-async def check_quiet(flows: Flows, state: str) -> None:
-    await flows.idle(1000)
+async def check_quiet(flows: Flows, state: str, after_ms: int = 1000) -> None:
+    await flows.idle(after_ms)
     frames = await flows.traffic(10_000)
     count = len(frames) / 10 / len(flows.all)
     size = sum(frame.size for frame in frames) / 10 / len(flows.all)
@@ -187,7 +187,7 @@ async def quiet_flows(c: Cluster) -> None:
     do."""
     async with Flows(c) as flows:
         flow = await flows.open(1, 2, window=64)
-        await check_quiet(flows, "it is unused")
+        await check_quiet(flows, "it is unused", after_ms=0)
         for end in flow.ends:
             await flows.consume(end, 5)
         await check_quiet(flows, "both consumers wait")

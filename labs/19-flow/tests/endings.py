@@ -161,13 +161,18 @@ async def _check_failed(flows: Flows, ends: List[End]) -> None:
 
 
 @test("A flow outlives an idle application and a short cut", part="D",
-      points=2, nodes=2, worlds=_SIM, seeds=5, wraps_ms=20_000,
+      points=2, nodes=2, worlds=_SIM, seeds=5, wraps_ms=30_000,
       needs="upload_then_answer", rule=step("detect-silence"))
 async def slow_is_not_dead(c: Cluster) -> None:
     """For up to two minutes, flows are unused, full, half closed or not read.
     The link is cut four times, and flows are opened meanwhile. Only then does
     node 2 crash."""
     async with Flows(c) as flows:
+        full = (await flows.open(1, 2, window=64)).opener
+        await flows.produce(full, 70, bytes=1024)
+        await flows.fills(full)
+        with c.aside():
+            await check_quiet(flows, "its window is full")
         ends = [(await flows.open(opener, peer, window=4)).at(1)
                 for opener, peer in [(1, 2), (2, 1)] * 2]
         await flows.produce(ends[1], 6)

@@ -15,7 +15,8 @@ _SIM = ("sim",)
 @test("A copy of a message gives no extra flow, item or credit", part="C",
       points=2, nodes=2, needs="slow_consumer", rule=step("ignore-copies"))
 async def doubled_messages(c: Cluster) -> None:
-    """Every message arrives twice."""
+    """Every message arrives twice. On a second flow, the producer is idle
+    while its credit arrives, so an old copy is the last that it hears."""
     async with Flows(c) as flows:
         await flows.set_links(dup=1.0)
         flow = await flows.open(1, 2, window=4)
@@ -26,6 +27,13 @@ async def doubled_messages(c: Cluster) -> None:
                 await flows.consume(end.other, total - end.other.taken)
                 await flows.takes(end.other, total)
                 await flows.fills(end)
+        flow = await flows.open(1, 2, window=8)
+        for end in flow.ends * 3:
+            await flows.produce(end, 8, bytes=16)
+            await flows.fills(end)
+            await flows.consume(end.other, 8, pause=1)
+            await flows.takes(end.other, end.sent)
+            await flows.idle(50)
 
 
 @test("Flows keep their order and window when messages overtake each other",
