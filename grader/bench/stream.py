@@ -22,6 +22,7 @@ from bench.cluster_bench import Cluster, Connection  # noqa: E402
 from conclave.common import ports  # noqa: E402
 
 _ROUNDS = 5
+_ITEMS = 256_000
 _ITEM_BYTES = 100
 _LIMIT_S = 120
 
@@ -29,14 +30,12 @@ _LIMIT_S = 120
 class _Way(NamedTuple):
     opening: str    # the command that creates queue 0 at node 1
     producers: int
-    items: int
 
 
 _BASELINE = "unary calls, 64 at a time"
-_WAYS = {"unary calls, one at a time": _Way("PLAIN 0 2", 1, 40_000),
-         _BASELINE: _Way("PLAIN 0 2", 64, 640_000),
-         "stream, window 64": _Way("OPEN 0 2 64", 1, 640_000),
-         "stream, window 256": _Way("OPEN 0 2 256", 1, 640_000)}
+_WAYS = {_BASELINE: _Way("PLAIN 0 2", 64),
+         "stream, window 64": _Way("OPEN 0 2 64", 1),
+         "stream, window 256": _Way("OPEN 0 2 256", 1)}
 
 
 def _children_cpu_s() -> float:
@@ -60,12 +59,12 @@ def _move_items(producer: Connection, consumer: Connection,
     while producer.ask("SEND", 0,
                        "first")[0] == "-" and time.monotonic() < give_up_s:
         time.sleep(0.01)
-    consumer.ask("CONSUME", 0, way.items + 1)
+    consumer.ask("CONSUME", 0, _ITEMS + 1)
     began_s = time.monotonic()
     for _ in range(way.producers):
-        producer.ask("PRODUCE", 0, way.items // way.producers, "bytes",
+        producer.ask("PRODUCE", 0, _ITEMS // way.producers, "bytes",
                      _ITEM_BYTES)
-    while _taken(consumer) <= way.items:
+    while _taken(consumer) <= _ITEMS:
         if time.monotonic() > give_up_s:
             raise SystemExit(f"the items did not arrive within {_LIMIT_S} s")
         time.sleep(0.005)
@@ -83,7 +82,7 @@ def _run(node: pathlib.Path, block: List[int],
             took_s = _move_items(producer, consumer, way)
             producer.close()
             consumer.close()
-    return way.items / took_s, (_children_cpu_s() - before_s) * 1e6 / way.items
+    return _ITEMS / took_s, (_children_cpu_s() - before_s) * 1e6 / _ITEMS
 
 
 def main() -> int:

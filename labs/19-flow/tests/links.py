@@ -28,7 +28,7 @@ async def doubled_messages(c: Cluster) -> None:
                 await flows.takes(end.other, total)
                 await flows.fills(end)
         flow = await flows.open(1, 2, window=8)
-        for end in flow.ends * 3:
+        for end in [flow.opener] * 4 + [flow.acceptor] * 4:
             await flows.produce(end, 8, bytes=16)
             await flows.fills(end)
             await flows.consume(end.other, 8, pause=1)
