@@ -229,13 +229,21 @@ async def crashed_peer(c: Cluster) -> None:
 
 
 @test("A cut flow fails at both ends, neither early nor as a clean end",
-      part="D", points=2, nodes=2, worlds=_SIM, seeds=5, wraps_ms=6000,
+      part="D", points=2, nodes=2, worlds=_SIM, seeds=5, wraps_ms=41_000,
       needs="upload_then_answer", rule=step("detect-silence"))
 async def silent_peer(c: Cluster) -> None:
-    """The link to node 1 is cut, and in one of three seeds the link from it
-    too. Just before and after that, node 2 sends its last items and closes. In
-    two of three seeds, the link returns after node 1's ends have failed."""
+    """The silence of a closed flow is no failure. Then the link to node 1 is
+    cut, and in one of three seeds the link from it too. Just before and after
+    that, node 2 sends its last items and closes. In two of three seeds, the
+    link returns after node 1's ends have failed."""
     async with Flows(c) as flows:
+        finished = await _open_and_close(flows, 2)
+        await flows.idle(20_000)
+        with c.aside():
+            await flows.check_no_requests()
+        for end in finished.ends:
+            await flows.consume(end, ALL)
+            await flows.gets_closed(end)
         ends = await _open_in_every_state(flows, 1, 2)
         untouched = await flows.open(1, 2, window=4)
         busy = await flows.open(1, 2, window=4)
