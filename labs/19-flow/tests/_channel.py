@@ -75,6 +75,13 @@ class Channel:
         await self.check()
         if self._first_failure:
             raise self._first_failure
+        with self._c.aside():
+            for side in self.sends, self.receives:
+                for call in *side.done, *side.failed, *side.waiting.values():
+                    if call.fired_ms is not None:
+                        check_cancellation(self._c, call,
+                                           self._journal.read_ms,
+                                           f"a {side.verb}")
 
     async def check(self) -> None:
         await self._rest()
@@ -194,11 +201,8 @@ class Channel:
     def _check_results(self) -> None:
         c, closed = self._c, self.queue.closed
         for side in self.sends, self.receives:
-            for call in *side.failed, *side.waiting.values():
-                if call.fired_ms is not None:
-                    check_cancellation(c, call, self._journal.read_ms,
-                                       f"a {side.verb}")
-                if call.ended and not call.is_cancelled:
+            for call in side.failed:
+                if call.fired_ms is None or call.outcome == CLOSED:
                     is_closed = closed and closed.position < _end(call)
                     c.check(call.outcome == CLOSED and is_closed,
                             f"a {side.verb} succeeds or waits, unless it is "

@@ -23,6 +23,7 @@ _STORM_MS, _LULL_MS = 5000, 2000
 class Flows(Observer):
     def __init__(self, c: Cluster, is_about_cancelling: bool = False):
         super().__init__(c, is_about_cancelling)
+        self._has_stopped_short = False
         self._storms: Optional[asyncio.Future[None]] = None
 
     async def __aenter__(self) -> Flows:
@@ -200,11 +201,24 @@ class Flows(Observer):
                          f"{end} has sent {total} items", end.flow)
 
     async def fills(self, end: End) -> None:
-        """The consumer has stopped, and the producer has more to send."""
+        """The consumer has stopped, and the producer has more to send. A flow
+        that stops short of its window does not end the test."""
         window = end.flow.window
-        await self.until(lambda: end.sent - end.other.taken >= window,
-                         f"{end} is {window} items ahead of its consumer",
-                         end.flow)
+        shortfall = None
+        try:
+            if not self._has_stopped_short:
+                await self.until(
+                    lambda: end.sent - end.other.taken >= window,
+                    f"{end} is {window} items ahead of its consumer", end.flow)
+        except Failure as failure:
+            if not failure.waited:
+                raise
+            shortfall = failure
+        if shortfall:
+            self._has_stopped_short = True
+            shortfall.table = self.table(end.flow)
+            with self.c.aside():
+                raise shortfall
         await self.idle(100)
 
     async def carries(self, end: End, count: int, **options: int) -> None:
