@@ -10,7 +10,7 @@ from conclave.demo.conditions import Condition, State, role, shown_in_tables
 from conclave.demo.lab import LabDemo, Requirement, Step, Story
 from conclave.demo.overview import NodeReport, Overview, Panel, Tag
 
-_COLUMNS, _LEVELS = 21, 7  # of the plot
+_COLUMNS, _LEVELS = 16, 7  # of the plot
 _LEAST_SPAN_S = 20
 _MOST_SAMPLES = 400
 _MOST_ROWS = 6

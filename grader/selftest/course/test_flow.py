@@ -154,7 +154,7 @@ class Plot(unittest.TestCase):
         climbing = heights(plot, "●")
         self.assertEqual(climbing, sorted(climbing))
         self.assertEqual(climbing[-1], 8000)
-        self.assertEqual(heights(plot, "○"), [0] * 21)
+        self.assertEqual(heights(plot, "○"), [0] * 16)
         self.assertEqual(plot.rows[-1][-1], "490 s")
         self.assertEqual({node: tags[0][0].label
                           for node, tags in shown.tags.items()},

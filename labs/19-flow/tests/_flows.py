@@ -38,7 +38,20 @@ class Flows(Observer):
         if self._storms:
             self._storms.cancel()
         if error is None or isinstance(error, Failure):
+            if error and error.waited and self.subject:
+                await self._expose_gap(error, self.subject)
             await self.conclude(error)
+
+    async def _expose_gap(self, stall: Failure, flow: Flow) -> None:
+        """An item that never arrives may be late, or lost. If a later one
+        takes its place, that violates a safety rule."""
+        stall.table, stall.until_ms = self.table(flow), self.c.now_ms()
+        with self.c.story.quiet():
+            for end in flow.ends:
+                if end.exists and not end.is_lost \
+                        and end.other.queue.receives.waiting:
+                    await self.produce(end, 1, bytes=16)
+        await self.c.sleep(2000)
 
     # Commands
 

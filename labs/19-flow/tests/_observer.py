@@ -46,7 +46,7 @@ class Observer:
             failure.table = self.table(self.subject)
             raise
         if error:
-            error.table = self.table(subject)
+            error.table = error.table or self.table(subject)
 
     async def check_all(self) -> None:
         await self.check()
