@@ -44,13 +44,21 @@ class Flows(Observer):
 
     async def _expose_gap(self, stall: Failure, flow: Flow) -> None:
         """An item that never arrives may be late, or lost. If a later one
-        takes its place, that violates a safety rule."""
+        takes its place, that violates a safety rule. So does a flow that is
+        never accepted, if its item turns up in another."""
         stall.table, stall.until_ms = self.table(flow), self.c.now_ms()
         with self.c.story.quiet():
             for end in flow.ends:
                 if end.exists and not end.is_lost \
                         and end.other.queue.receives.waiting:
                     await self.produce(end, 1, bytes=16)
+            if not flow.acceptor.exists and not flow.opener.is_lost:
+                await self.produce(flow.opener, 1, bytes=16)
+                for other in self.between(flow.opener.node,
+                                          flow.acceptor.node):
+                    end = other.at(flow.acceptor.node)
+                    if end.exists and not end.is_lost:
+                        await self.consume(end, 1)
         await self.c.sleep(2000)
 
     # Commands
