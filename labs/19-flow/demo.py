@@ -10,7 +10,7 @@ from conclave.demo.conditions import Condition, State, role, shown_in_tables
 from conclave.demo.lab import LabDemo, Requirement, Step, Story
 from conclave.demo.overview import NodeReport, Overview, Panel, Tag
 
-_COLUMNS, _LEVELS = 16, 7  # of the plot
+_COLUMNS = 16  # of a sparkline
 _LEAST_SPAN_S = 20
 _MOST_SAMPLES = 400
 _MOST_ROWS = 6
@@ -18,14 +18,13 @@ _BLOCKS = "▁▂▃▄▅▆▇█"
 
 
 class _Kind(NamedTuple):
-    mark: str
     color: str
     meaning: str
 
 
-_KINDS = {b"plain": _Kind("●", "red", "plain calls"),
-          b"flow": _Kind("○", "green", "a flow"),
-          b"chan": _Kind("□", "blue", "a channel")}
+_KINDS = {b"plain": _Kind("red", "plain calls"),
+          b"flow": _Kind("green", "a flow"),
+          b"chan": _Kind("blue", "a channel")}
 
 
 class _Queue(NamedTuple):
@@ -76,28 +75,8 @@ def _backlogs(queues: Sequence[_Queue]) -> _Backlogs:
     return backlogs
 
 
-def _round_up(value: float) -> int:
-    """To 1, 2 or 5 times a power of ten."""
-    power = 10 ** int(math.log10(max(value, 1)))
-    return int(next(step * power for step in (1, 2, 5, 10)
-                    if step * power >= value))
-
-
-def _plot(columns: Sequence[_Backlogs], span_s: int) -> Panel:
-    """A table whose cells are the points of the curves."""
-    most = max((count for column in columns for count in column.values()),
-               default=0)
-    step = _round_up(max(8, most / (_LEVELS - 1)))
-    rows = [[str(level * step), *[""] * _COLUMNS] for level in range(_LEVELS)]
-    for at, column in enumerate(columns, 1):
-        for (_, kind), count in sorted(column.items()):
-            rows[round(count / step)][at] = _KINDS[kind].mark
-    axis = ["time", "0", *["·"] * (_COLUMNS - 2), f"{span_s} s"]
-    return Panel(["backlog", *[""] * _COLUMNS], [*rows[::-1], axis])
-
-
 def _sparklines(columns: Sequence[_Backlogs], span_s: int) -> Panel:
-    """The plot, for a terminal."""
+    """The curves, for a terminal."""
     most = max(1, *(count for column in columns for count in column.values()))
     rows = []
     for curve in sorted({curve for column in columns for curve in column}):
@@ -135,8 +114,8 @@ class _History:
             self._samples.append((now_s, backlogs))
 
     def _columns(self) -> Tuple[List[_Backlogs], int]:
-        """The last sample of each period, and the seconds that the plot
-        covers."""
+        """The last sample of each period, and the seconds that they
+        cover."""
         if not self._samples:
             return [], 0
         began_s = self._samples[0][0]
@@ -158,12 +137,14 @@ class _History:
             kind = _KINDS[name]
             if len(tags.setdefault(node, [])) < 2:
                 tags[node].append([Tag(f"backlog {count}", kind.color,
-                                       f"{kind.mark} {kind.meaning}")])
+                                       kind.meaning)])
         columns, span_s = self._columns()
         if not any(columns):
             return Overview([_counts(queues)])
+        curves = {f"{node}: {_KINDS[name].meaning}": count
+                  for (node, name), count in sorted(backlogs.items())}
         return Overview([_sparklines(columns, span_s), _counts(queues)],
-                        tags=tags, page_panels=[_plot(columns, span_s)])
+                        tags=tags, curves=("backlog", curves))
 
 
 def _queues_in(state: State) -> List[_Queue]:
@@ -204,7 +185,7 @@ _BACKLOG = Story(
           "window of 8. This producer waits for credit, so the second backlog "
           "stays flat.",
           [_has_backlog(3, b"flow", 7, 8), _has_backlog(2, b"plain", 120)])],
-    is_exact=True)
+    is_exact=True, tab="Chart")
 
 _SILENCE = Story(
     "One consumer stops, and another crashes",

@@ -133,12 +133,6 @@ def row(number, kind, peer, sent=0, taken=0):
     return [number, kind, peer, number, sent, b"OK", taken, b"OK"]
 
 
-def heights(plot, mark):
-    *levels, _ = plot.rows
-    return [int(cells[0]) for column in range(1, len(plot.header))
-            for cells in levels if cells[column] == mark]
-
-
 class Plot(unittest.TestCase):
     def setUp(self):
         overview_at(0, n1=[])
@@ -150,12 +144,12 @@ class Plot(unittest.TestCase):
                                 n1=[row(0, b"plain", 2, sent=5 * quarter),
                                     row(1, b"flow", 3, sent=quarter + 8)],
                                 n3=[row(1, b"flow", -1, taken=quarter)])
-        plot, = shown.page_panels
-        climbing = heights(plot, "●")
-        self.assertEqual(climbing, sorted(climbing))
-        self.assertEqual(climbing[-1], 8000)
-        self.assertEqual(heights(plot, "○"), [0] * 16)
-        self.assertEqual(plot.rows[-1][-1], "490 s")
+        self.assertEqual(shown.curves, ("backlog", {
+            "2: plain calls": 7996, "3: a flow": 8}))
+        climbing, flat = (cells[2] for cells in shown.panels[0].rows)
+        self.assertEqual(list(climbing), sorted(climbing))
+        self.assertEqual((climbing[-1], flat), ("█", "▁" * 16))
+        self.assertIn("backlog over 490 s", shown.panels[0].header)
         self.assertEqual({node: tags[0][0].label
                           for node, tags in shown.tags.items()},
                          {2: "backlog 7996", 3: "backlog 8"})
@@ -163,7 +157,7 @@ class Plot(unittest.TestCase):
     def test_a_queue_whose_other_node_is_down_has_counts_but_no_curve(self):
         shown = overview_at(1, n1=[row(1, b"flow", 3, sent=8)],
                             n2=[row(1, b"flow", -1)])
-        self.assertEqual((shown.page_panels, shown.tags), ((), {}))
+        self.assertEqual((shown.curves, shown.tags), (None, {}))
         self.assertEqual(shown.panels[0].rows[0],
                          ["1", "1 flow", "8", "0", ""])
 

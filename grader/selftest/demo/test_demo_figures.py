@@ -46,7 +46,7 @@ class Page(unittest.IsolatedAsyncioTestCase):
             with mock.patch.object(asyncio.get_running_loop(), "time",
                                    return_value=now_s):
                 looks._tell_curves()
-        _, writes, *_, entries = sight.add.call_args.args[1]
+        _, writes, *_, entries, _ = sight.add.call_args.args[1]
         self.assertEqual((writes, entries), (1401, 100))
 
     async def views(self, seed, copies):

@@ -6,6 +6,7 @@
 const KEPT_CURVE = 4000;
 const strips = document.querySelector("#strips canvas");
 let curve = [];            /* {time, writes, median, slowest, entries} */
+let ownCurves = null;      /* a lab's latest [quantity, {curve: value}] */
 
 /* ---- The legend of the arrows -------------------------------------------- */
 
@@ -100,8 +101,15 @@ function showStory() {
 
 function takeCurves(rows, isAnew) {
   if (isAnew) curve = [];
-  for (const [time, writes, , median, slowest, entries] of rows)
-    curve.push({ time, writes, median, slowest, entries });
+  for (const [time, writes, , median, slowest, entries, own] of rows) {
+    curve.push({ time, writes, median, slowest, entries, ...own?.[1] });
+    if (own && Object.keys(own[1]).length) ownCurves = own;
+  }
+  const box = strips.parentElement;
+  if (ownCurves && !box.classList.contains("own")) {
+    box.classList.add("own");
+    resize();
+  }
   if (curve.length > KEPT_CURVE + 500) curve.splice(0, 500);
 }
 
@@ -118,7 +126,7 @@ function paintStrips() {
   const ctx = prepare(strips, width, height);
   const inSight = curve.filter((one) => one.time >= view.from - 1e6
     && one.time <= view.to + 1e6);
-  const left = strips.left || 0, half = height / 2;
+  const left = strips.left || 0, half = ownCurves ? height : height / 2;
   const spoken = [];
   const strip = (top, title, unit, lines) => {
     const most = roundUp(Math.max(1, ...lines.flatMap(([name]) =>
@@ -136,7 +144,7 @@ function paintStrips() {
       ctx.beginPath();
       let isOn = false;
       for (const one of inSight) {
-        const value = one[name];
+        const value = one[name] ?? null;
         if (value === null) isOn = false;
         else {
           const x = left + xOf(one.time);
@@ -159,7 +167,7 @@ function paintStrips() {
       ctx.fillText(fitText(ctx, meaning, strips.clientWidth - x), x, top + 9);
       x += long + 14;
     }
-    const now = inSight.length ? inSight[inSight.length - 1][lines[0][0]] : null;
+    const now = inSight[inSight.length - 1]?.[lines[0][0]] ?? null;
     spoken.push(`${title}: ${now === null ? "none" : now + unit}`);
     ctx.fillStyle = colour.dim;
     ctx.font = SMALL;
@@ -172,9 +180,15 @@ function paintStrips() {
     ctx.font = SMALL;
     ctx.fillText(most.toLocaleString("en") + unit, left + 6, top + 10);
   };
-  strip(0, "writes/s", "", [["writes", "good", 2.5, "acknowledged to the demo's clients"],
-    ["entries", "dim", 1, "entries committed"]]);
-  strip(half, "latency", " ms", [["median", "accent", 2.5, "the load's writes: median"],
-    ["slowest", "bad", 1.5, "99th percentile"]]);
+  if (ownCurves) {
+    const paints = ["bad", "good", "accent", "warn"];
+    strip(0, ownCurves[0], "", Object.keys(ownCurves[1])
+      .map((name, at) => [name, paints[at % paints.length], 2.5, name]));
+  } else {
+    strip(0, "writes/s", "", [["writes", "good", 2.5, "acknowledged to the demo's clients"],
+      ["entries", "dim", 1, "entries committed"]]);
+    strip(half, "latency", " ms", [["median", "accent", 2.5, "the load's writes: median"],
+      ["slowest", "bad", 1.5, "99th percentile"]]);
+  }
   strips.ariaLabel = spoken.join(", ");
 }
