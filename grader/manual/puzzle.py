@@ -1,4 +1,4 @@
-"""The manual's puzzle, as `make learn` offers it."""
+"""The README's puzzle, as `make learn` offers it."""
 
 from __future__ import annotations
 
