@@ -15,7 +15,7 @@ from conclave.observed.frames import OUTCOMES, encode_request
 from .follower import SLOW_STORE
 from .machine import RESTORED, _send_snapshot
 from .words import (ALL, APPEND_2, APPEND_3, APPEND_5, CALM, CONFLICT, DURABLE,
-                    SLOW, check_applied_are, entries, until_applied)
+                    SLOW, entries, until_applied)
 
 _check = functools.partial(test, part="A", points=0, graded=False,
                            peers=[2, 3], config=CALM)
