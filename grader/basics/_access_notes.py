@@ -26,7 +26,7 @@ def notes(*paths: Optional[Path], secret: Optional[Path] = None) -> List[str]:
     shared, lines = [], []
     for path in filter(None, (*paths, secret)):
         real = Path(os.path.realpath(path))
-        if real in outputs and not os.path.lexists(real):
+        if real in outputs and not os.path.exists(path):
             directory = _privacy.existing_parent(real)
             if record := _privacy.record_of(directory):
                 path = real = record.parent  # It is a part of these results.

@@ -161,6 +161,14 @@ class Key(unittest.TestCase):
                              (mode, STAFF if mode & 0o60 else 0))
             self.assertEqual(path.stat().st_uid, ANN)
 
+    def test_a_pipe_gets_no_note(self):
+        ends = os.pipe()
+        for end in ends:
+            self.addCleanup(os.close, end)
+        pipe = pathlib.Path(f"/dev/fd/{ends[1]}")
+        with _privacy.private(pipe, staff=self.staff("ann bob")):
+            self.assertEqual(_access_notes.output_notes(pipe), [])
+
     def test_root_gives_nothing_to_a_directorys_unlisted_owner(self):
         os.chown(self.top, SAM, USERS)
         with _privacy.private(self.top / "new", staff=self.staff("tas")):
