@@ -33,7 +33,8 @@ def assess(lab: LabResult, begun: Collection[str], untouched: Collection[str],
     lab.doubtful_step = ""
     if failed and failed in later[:evidence]:
         later = later[later.index(failed) + 1:]
-        lab.doubtful_step = "" if evidence is None else failed.label
+        if evidence is not None and failed.code:  # Some steps only test.
+            lab.doubtful_step = failed.label
     if evidence is None:
         later = []
     else:  # A course may grade optional steps, which come last.
