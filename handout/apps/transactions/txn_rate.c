@@ -27,8 +27,7 @@ static bool read_request(struct bytes entry, struct kv_command *request)
     struct wire_in in = wire_in(entry);
     uint64_t stamp_ms;
 
-    if (get_kv_head(&in, &stamp_ms) != 1 || in.bad)
-        return false;
+    get_kv_head(&in, &stamp_ms);
     *request = get_kv_command(&in);
     return !in.bad && request->op == KV_EXISTS && request->key_count == 1 &&
            bytes_equal(request->keys[0], bytes_text(RATE_KEY));
