@@ -39,6 +39,9 @@ async def bad_commands(c):
     await expect(c, 1, "QUEUES", [])
     await expect(c, 1, "PLAIN 0 2", b"OK")
     await expect(c, 1, "CHAN 0 1", "ERR that queue exists")
+    await expect(c, 1, "CHAN 1 1", b"OK")
+    await expect(c, 1, "SEND 1 a", b"OK")
+    await expect(c, 1, "RECEIVE 1", b"a")
     await expect(c, 1, "CLOSE 0", "ERR plain calls cannot be closed")
     await expect(c, 1, "SEND 0 " + "x" * 1025,
                  "ERR an item has at most 1024 bytes")

@@ -110,6 +110,13 @@ class Layout(unittest.TestCase):
             self.assertNotIn(
                 part, drawn([Event(2, 0, Tag("up", "gray"), is_running=True)]))
 
+    def test_lasting_faults_are_spoken(self):
+        events = [Event(1, 0, Tag("post", "blue"))]
+        markup = picture.draw({
+            **tagged_view(3, (), None), "has_tables": False,
+            "space_time": SpaceTime(events, faults="node 2 is slow")})
+        self.assertIn("<li>node 2 is slow", markup)
+
 
 def label(message):
     return message.frame.msg["text"]
