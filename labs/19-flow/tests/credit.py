@@ -210,8 +210,10 @@ async def flow_memory(c: Cluster) -> None:
         before = await heaps(c)
         await fast_forward(c, 1, 2)
         await flows.check()
-        for end in flow.ends:
-            await flows.carries(end, 900, bytes=1024)
+        # Memory may depend on the window. In short bursts, the items in flight
+        # cannot set a new peak.
+        for end in flow.ends * 18:
+            await flows.carries(end, 50, bytes=1024)
         await check_no_growth(c, before, "the items that a flow has carried")
 
 
