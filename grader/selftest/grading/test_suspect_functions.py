@@ -56,12 +56,18 @@ class Suspects(Planted):
 
     def test_there_is_no_guess_while_the_next_task_is_not_written(self):
         tasks = task_cuts.Tasks(ROOT / "solution" / "2-election")
-        # The next task extends a function, or fills a stub.
-        for task in "4d", "5b":
-            with self.subTest(task=task):
-                self.file.write_text(tasks.after(task)["election.c"])
-                self.assertEqual(self.suspects(*LAB), [], self.output[-3000:])
-                self.assertEqual(self.status, 1)
+        self.file.write_text(tasks.after("5b")["election.c"])  # A stub is next.
+        self.assertEqual(self.suspects(*LAB), [], self.output[-3000:])
+        self.assertEqual(self.status, 1)
+
+    def test_a_task_that_may_be_written_gets_suspects_and_a_caveat(self):
+        """The next task only extends a function, and there is no history."""
+        tasks = task_cuts.Tasks(ROOT / "solution" / "2-election")
+        self.file.write_text(tasks.after("4d")["election.c"])
+        self.assertIn("await_answer", self.suspects(*LAB))
+        self.assertIn("If you have not begun that step, this is no bug.",
+                      " ".join(self.output.split()))
+        self.assertEqual(self.status, 1)
 
 
 class InlineFunctions(Planted):
