@@ -10,7 +10,8 @@ import unittest
 
 from conclave.command import _ordering
 from conclave.common.failure import GraderError
-from conclave.course import _kit_account, discover, kit, official, own_tests
+from conclave.course import (_kit_account, discover, kit, official, own_tests,
+                             step_points)
 from conclave.submissions.older import Kits
 from paths import ROOT
 from release_lists import released
@@ -178,9 +179,13 @@ class Seeds(Scratch):
     def test_published_seeds_cover_every_test_of_their_kit(self):
         courses = discover.load_all(ROOT / "labs")
         path = self.top / "seeds.json"
+        checks = released("checks", "handout/older")
         for number in set(RELEASED) - {kit.number(ROOT)}:
+            lines = list(RELEASED[number])
+            if step_points.is_in_kit(number):  # It publishes its checks' too.
+                lines += checks[number]
             path.write_text(json.dumps({"kit": number, "seeds": {
-                line.split()[0]: 7 for line in RELEASED[number]}}))
+                line.split()[0]: 7 for line in lines}}))
             kits = Kits(ROOT, self.top, number)
             for given in None, number:
                 seeds, chosen = self.seeds(published_seeds=path, kit=given)
