@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
-"""One stream of lab 19 against unary calls.
+"""Calls beside a stream of messages: would Raft gain from streaming calls?
 
-    grader/bench/stream.py DIRECTORY      the directory with node-flow
+    grader/bench/stream.py FOLDER      the folder with echo and node-bench
 
-The same producer and consumer move items between two nodes on loopback. Each
-run has new nodes, and its CPU time is that of both together. """
+The same two nodes make unary calls, and send messages without calls around them
+(stream_bench.c). A bare libuv echo stands beside them. Each is measured with
+keepalive off and on: a PING every 10 ms between the nodes, a hundred times as often
+as by default; for the echo TCP's own. CPU time is that of both ends together.
+"""
 
 from __future__ import annotations
 
@@ -12,98 +15,78 @@ import pathlib
 import resource
 import statistics
 import sys
-import tempfile
-import time
-from typing import Dict, List, NamedTuple, Tuple
+from typing import Callable, Dict, List, Tuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from rpc import CALLS, ask, echo_run, ports, two_nodes
 
-from bench.cluster_bench import Cluster, Connection  # noqa: E402
-from conclave.common import ports  # noqa: E402
+ROUNDS = 5
+IN_FLIGHT = 64
+MESSAGES = CALLS[IN_FLIGHT]
+KEEPALIVE_MS = {"off": 3_600_000, "on": 1000}
+ACKNOWLEDGED = 16     # messages by one answer
 
-_ROUNDS = 5
-_ITEMS = 256_000
-_ITEM_BYTES = 100
-_LIMIT_S = 120
+Cost = Tuple[float, float]   # messages a second, CPU microseconds a message
 
 
-class _Way(NamedTuple):
-    opening: str    # the command that creates queue 0 at node 1
-    producers: int
+def cpu_us(nodes: List[Tuple[str, int]]) -> int:
+    """What the nodes have used so far."""
+    return sum(int(ask(node, "CPU")) for node in nodes)
 
 
-_BASELINE = "unary calls, 64 at a time"
-_WAYS = {_BASELINE: _Way("PLAIN 0 2", 64),
-         "stream, window 64": _Way("OPEN 0 2 64", 1),
-         "stream, window 256": _Way("OPEN 0 2 256", 1)}
+def by_nodes(nodes: List[Tuple[str, int]], *words: object) -> Cost:
+    """One command of node 1 that sends MESSAGES to node 2, and tells first or
+    second how long it took."""
+    before = cpu_us(nodes)
+    answer = ask(nodes[0], *words).split()
+    took_us = float(answer[1] if words[0] == "BENCH" else answer[0])
+    return MESSAGES / took_us * 1e6, (cpu_us(nodes) - before) / MESSAGES
 
 
-def _children_cpu_s() -> float:
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
+def by_echo(folder: pathlib.Path, port: int, keepalive: str) -> Cost:
+    """The same of a client and a server that have both ended."""
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    run = echo_run(folder, port, IN_FLIGHT, keepalive == "on")
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    used_s = (after.ru_utime + after.ru_stime) - (before.ru_utime
+                                                 + before.ru_stime)
+    return run.rate, used_s * 1e6 / MESSAGES
 
 
-def _taken(consumer: Connection) -> int:
-    _, queues = consumer.ask("QUEUES")
-    return sum(int(fields[-2][1]) for _, fields in queues)
-
-
-def _move_items(producer: Connection, consumer: Connection,
-                way: _Way) -> float:
-    """Returns the seconds that this took."""
-    for node in producer, consumer:
-        node.ask("NOEVENTS")
-    producer.ask(*way.opening.split())
-    give_up_s = time.monotonic() + _LIMIT_S
-    # A plain call fails until the nodes are connected.
-    while producer.ask("SEND", 0,
-                       "first")[0] == "-" and time.monotonic() < give_up_s:
-        time.sleep(0.01)
-    consumer.ask("CONSUME", 0, _ITEMS + 1)
-    began_s = time.monotonic()
-    for _ in range(way.producers):
-        producer.ask("PRODUCE", 0, _ITEMS // way.producers, "bytes",
-                     _ITEM_BYTES)
-    while _taken(consumer) <= _ITEMS:
-        if time.monotonic() > give_up_s:
-            raise SystemExit(f"the items did not arrive within {_LIMIT_S} s")
-        time.sleep(0.005)
-    return time.monotonic() - began_s
-
-
-def _run(node: pathlib.Path, block: List[int],
-         way: _Way) -> Tuple[float, float]:
-    """Returns the items per second, and the CPU microseconds per item."""
-    before_s = _children_cpu_s()
-    with tempfile.TemporaryDirectory() as name:
-        with Cluster(node, pathlib.Path(name), block, nodes=2,
-                     has_leader=False) as cluster:
-            producer, consumer = map(Connection, cluster.clients.values())
-            took_s = _move_items(producer, consumer, way)
-            producer.close()
-            consumer.close()
-    return _ITEMS / took_s, (_children_cpu_s() - before_s) * 1e6 / _ITEMS
+def measure(folder: pathlib.Path, block: List[int]) -> None:
+    """All of them in turn, round by round."""
+    costs: Dict[Tuple[str, str], List[Cost]] = {}
+    for keepalive, keepalive_ms in KEEPALIVE_MS.items():
+        with two_nodes(folder, block, keepalive_ms) as nodes:
+            ways: Dict[str, Callable[[], Cost]] = {
+                "unary calls": lambda: by_nodes(
+                    nodes, "BENCH", 2, IN_FLIGHT, MESSAGES),
+                "stream, each answered": lambda: by_nodes(
+                    nodes, "STREAM", 2, IN_FLIGHT, MESSAGES, 1),
+                f"stream, 1 in {ACKNOWLEDGED} answered": lambda: by_nodes(
+                    nodes, "STREAM", 2, IN_FLIGHT, MESSAGES, ACKNOWLEDGED),
+                "bare echo": lambda: by_echo(folder, block[0], keepalive),
+            }
+            ways["unary calls"]()   # warm-up: streams up, memory there
+            for _ in range(ROUNDS):
+                for name, run in ways.items():
+                    costs.setdefault((name, keepalive), []).append(run())
+    print(f"{IN_FLIGHT} in flight, 100 bytes a message, median of {ROUNDS} "
+          "rounds (min-max)")
+    for (name, keepalive), found in costs.items():
+        rates, cpus = zip(*found)
+        print(f"  {name:26}keepalive {keepalive:4}"
+              f"{statistics.median(rates):10,.0f} a second"
+              f"   CPU {statistics.median(cpus):5.2f} us a message"
+              f" ({min(cpus):.2f}-{max(cpus):.2f})")
+    print()
 
 
 def main() -> int:
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
         return 2
-    runs: Dict[str, List[Tuple[float, float]]] = {name: [] for name in _WAYS}
     with ports.claim(8) as claimed:
-        for _ in range(_ROUNDS):
-            for name, way in _WAYS.items():
-                runs[name].append(_run(pathlib.Path(sys.argv[1], "node-flow"),
-                                       claimed.ports, way))
-    print(f"{_ITEM_BYTES} bytes an item, median of {_ROUNDS} rounds (min-max)")
-    for name, found in runs.items():
-        rates, cpus = zip(*found)
-        ratios = [cpu / baseline
-                  for cpu, (_, baseline) in zip(cpus, runs[_BASELINE])]
-        print(f"  {name:28}{statistics.median(rates):10,.0f} a second   CPU "
-              f"{statistics.median(cpus):5.2f} us an item "
-              f"({min(cpus):.2f}-{max(cpus):.2f})   ratio "
-              f"{statistics.median(ratios):.2f}")
+        measure(pathlib.Path(sys.argv[1]), claimed.ports)
     return 0
 
 
