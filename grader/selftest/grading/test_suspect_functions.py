@@ -56,7 +56,8 @@ class Suspects(Planted):
 
     def test_there_is_no_guess_while_the_next_task_is_not_written(self):
         tasks = task_cuts.Tasks(ROOT / "solution" / "2-election")
-        self.file.write_text(tasks.after("5b")["election.c"])  # A stub is next.
+        # The next task fills a stub.
+        self.file.write_text(tasks.after("5b")["election.c"])
         self.assertEqual(self.suspects(*LAB), [], self.output[-3000:])
         self.assertEqual(self.status, 1)
 
