@@ -202,7 +202,7 @@ _SILENCE = Story(
            _producer(2, 18)]),
      Step("@2 consume 2 20",
           "Node 2 has taken 20 more items. Its producer got the credit, and "
-          "went on.", [_producer(2, 38)])],
+          "continued.", [_producer(2, 38)])],
     is_exact=True)
 
 # A node never frees a queue, so each story restarts the nodes.
