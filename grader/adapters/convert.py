@@ -9,8 +9,8 @@ import pathlib
 import sys
 from typing import Callable, Dict, Optional, Sequence
 
-from basics import _access_notes, _privacy
-from conclave.course import _course_staff
+from basics import access_notes, privacy
+from conclave.course import course_staff
 
 from . import (autolab, classroom50, github, gradescope, markdown, prairielearn,
                tap, text)
@@ -69,10 +69,10 @@ def main(words: Optional[Sequence[str]] = None) -> int:
         else:
             with contextlib.ExitStack() as stack:
                 if options.all:
-                    stack.enter_context(_privacy.private(options.out, staff=_course_staff.find()))
-                    for note in _access_notes.output_notes(options.out):
+                    stack.enter_context(privacy.private(options.out, staff=course_staff.find()))
+                    for note in access_notes.output_notes(options.out):
                         print(note, file=sys.stderr)
-                stack.enter_context(_privacy.open_file(options.out, "w")).write(made)
+                stack.enter_context(privacy.open_file(options.out, "w")).write(made)
     except BadResult as error:
         print(f"convert: {error}", file=sys.stderr)
         return 2

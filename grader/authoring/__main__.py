@@ -10,7 +10,7 @@ import sys
 from typing import Sequence
 
 from conclave.common.failure import GraderError
-from conclave.course import _deadline_names, course_file
+from conclave.course import deadline_names, course_file
 from conclave.course.course_file import BadCourse
 from skeleton import SkeletonError
 
@@ -24,7 +24,7 @@ def _without_deadline(args: Sequence[str]) -> Sequence[str]:
     """These commands take whole labs. Raises BadCourse."""
     if len(args) < 2 or args[0] == "new":
         return args
-    title, lab = _deadline_names.split(args[1])
+    title, lab = deadline_names.split(args[1])
     if title and args[0] == "mutants":
         option = shlex.join(["--course", str(course_file.find(_ROOT).path)])
         raise BadCourse(

@@ -14,9 +14,9 @@ import re
 import signal
 from typing import Iterator, Mapping, Optional, Union
 
-from . import _privacy
+from . import privacy
 
-_MODE = 0o666  # The umask or the rule of _privacy.py applies to every mode.
+_MODE = 0o666  # The umask or the rule of privacy.py applies to every mode.
 _PARTIAL = re.compile(r"\.[0-9a-f]{16}\.part")
 _INTERRUPTS = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
@@ -26,7 +26,7 @@ def replacing(path: pathlib.Path) -> Iterator[pathlib.Path]:
     """Yields a path to write to. It replaces `path` if the block succeeds."""
     with _partial(path) as partial:
         yield partial
-        _privacy.grant(partial, path)
+        privacy.grant(partial, path)
         os.replace(partial, path)
 
 
@@ -51,10 +51,10 @@ def replace_files(contents: Mapping[pathlib.Path, Optional[bytes]],
         partials = {}
         for path, content in contents.items():
             if content is not None:
-                _privacy.mkdir(path.parent)
+                privacy.mkdir(path.parent)
                 partials[path] = stack.enter_context(_partial(path))
                 _write(partials[path], content, (modes or {}).get(path, _MODE))
-                _privacy.grant(partials[path], path)
+                privacy.grant(partials[path], path)
         stack.callback(signal.pthread_sigmask, signal.SIG_SETMASK,
                        signal.pthread_sigmask(signal.SIG_BLOCK, _INTERRUPTS))
         for path in contents:
@@ -114,7 +114,7 @@ def _partial(path: pathlib.Path) -> Iterator[pathlib.Path]:
 def _write(path: pathlib.Path, content: bytes, mode: int,
            sync: bool = False) -> None:
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL,
-                      _privacy.first_mode(mode)), "wb") as file:
+                      privacy.first_mode(mode)), "wb") as file:
         file.write(content)
         if sync:
             file.flush()

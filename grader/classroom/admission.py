@@ -13,8 +13,8 @@ import tempfile
 from typing import List, Mapping, Optional, Sequence, Set
 
 from .common.trouble import Trouble
-from .grading import _inspection
-from .intake._written_work import Wanted
+from .grading import inspection
+from .intake.written_work import Wanted
 from .intake.attempt import COMMIT, FILES, SAVED, from_json
 from .intake.entries import Entry, newest_time
 from .intake.unpack import Refused, fingerprint, unpack
@@ -109,7 +109,7 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
     try:
         with store.locked(results, "attempts"):
             if wanted is not None:
-                _inspection.inspect(results, entries, {
+                inspection.inspect(results, entries, {
                     name: rows[name].meta["upload"] for name in names}, wanted)
             attempts = penalties.attempts_of(inputs, list(rows.values()), labs)
             attempts.note_download(names)

@@ -14,7 +14,7 @@ import pathlib
 from collections import Counter
 from typing import List, Sequence, Tuple
 
-from basics import _step_names
+from basics import step_names
 from conclave.course.course_file import CourseFile
 
 from .common.trouble import Trouble
@@ -77,7 +77,7 @@ def write(out: pathlib.Path, inputs: Inputs,
                           for name, one in place.failures.items()})
         causes["not started yet"] = place.untouched
         lines.append(f"{place.students:>4}  {place.heading} "
-                     f"({_step_names.shown(place.id)})")
+                     f"({step_names.shown(place.id)})")
         lines += [f"{'':8}{count} {text}"
                   for text, count in causes.most_common() if count]
     states = Counter(

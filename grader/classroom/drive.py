@@ -28,7 +28,7 @@ from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
 from conclave.common import surroundings
-from conclave.course import _documents, course_file
+from conclave.course import documents, course_file
 from conclave.course.results import replace_file
 from conclave.processes import reaper
 
@@ -36,7 +36,7 @@ from adapters import common
 from adapters.convert import FORMS, BadResult, load
 from .common.trouble import Trouble
 from .grading import retries
-from .intake import _written_work
+from .intake import written_work
 from .intake.entries import entry_of
 from .intake.written import gather
 
@@ -116,14 +116,14 @@ class _Time:
         return self._began + self.whole_s - self.kept_s - time.monotonic()
 
 
-def _wanted(settings: Settings, root: pathlib.Path) -> _written_work.Wanted:
+def _wanted(settings: Settings, root: pathlib.Path) -> written_work.Wanted:
     try:
         plan = course_file.find(root)
     except course_file.BadCourse:  # The grader reports it.
         plan = course_file.CourseFile()
     labs = list(settings.labs or settings.points)
-    return _written_work.Wanted(settings.folders, labs, root,
-                                {lab: _documents.patterns(plan, lab) for lab in labs})
+    return written_work.Wanted(settings.folders, labs, root,
+                               {lab: documents.patterns(plan, lab) for lab in labs})
 
 
 def run(submitted: pathlib.Path, settings: Settings,
@@ -136,8 +136,8 @@ def run(submitted: pathlib.Path, settings: Settings,
         copy = pathlib.Path(folder) / "submission"
         path = pathlib.Path(folder) / "result.json"
         try:
-            work = _written_work.unpack(entry_of(_handed_in(submitted)), copy,
-                                        _wanted(settings, root))
+            work = written_work.unpack(entry_of(_handed_in(submitted)), copy,
+                                       _wanted(settings, root))
             top, notes = gather(copy, settings.folders, settings.labs, root)
         except Trouble as error:
             return common.trouble(f"This submission cannot be graded: {error}",

@@ -8,7 +8,7 @@ import pathlib
 import shutil
 import time
 
-from basics import _privacy, _staff
+from basics import privacy, staff_accounts
 from basics.atomic import replace_files
 from classroom.common.archive_bytes import (Entry, Files, tar_bytes,  # noqa: F401
                                             tar_gz_bytes, zip_bytes)
@@ -17,16 +17,16 @@ from classroom.common.archive_bytes import (Entry, Files, tar_bytes,  # noqa: F4
 def write_folder(files: Files, folder: pathlib.Path, mode: int = 0o777) -> None:
     """Makes the folder anew."""
     shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(_privacy.first_mode(mode), parents=True, exist_ok=True)
-    _privacy.grant(folder, folder)
+    folder.mkdir(privacy.first_mode(mode), parents=True, exist_ok=True)
+    privacy.grant(folder, folder)
     # With one date, a grade need not read the files to find edits (kit.edited).
     now = int(time.time()) - 2
     for name in sorted(files):
         path = folder / name
-        _privacy.mkdir(path.parent)
+        privacy.mkdir(path.parent)
         path.touch(0o777 if files[name].program else 0o666)
         path.write_bytes(files[name].content)
-        _privacy.grant(path, path)
+        privacy.grant(path, path)
         os.utime(path, (now, now))
 
 
@@ -36,13 +36,13 @@ def replace(path: pathlib.Path, content: bytes) -> None:
 
 
 def _write_autograder(files: Files, path: pathlib.Path, is_zipped: bool,
-                      is_public: bool, staff: _staff.Staff) -> None:
+                      is_public: bool, staff: staff_accounts.Staff) -> None:
     is_new = not path.parent.exists()
     # Students' packages may go here too.
     path.parent.mkdir(parents=True, exist_ok=True)
-    with contextlib.nullcontext() if is_public else _privacy.private(path, staff=staff):
+    with contextlib.nullcontext() if is_public else privacy.private(path, staff=staff):
         if is_new:
-            _privacy.grant(path.parent, path.parent)
+            privacy.grant(path.parent, path.parent)
         if is_zipped:
             replace(path, zip_bytes(files))
             return

@@ -6,7 +6,7 @@ import contextlib
 import pathlib
 from typing import List, Sequence
 
-from basics._git import conflict_line
+from basics.git import conflict_line
 from conclave.course import inputs
 from conclave.course.course_file import CourseFile
 

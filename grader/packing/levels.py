@@ -18,7 +18,7 @@ from typing import Callable, Dict, List, Sequence
 
 from basics.manifest import OPEN_LABS
 from conclave.course import contracts, guidance, hints_format, starters, tasks
-from conclave.course._markdown import masked, unmasked
+from conclave.course.markdown import masked, unmasked
 from conclave.course.course_file import CourseFile
 
 from .archive import Entry

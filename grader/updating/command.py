@@ -15,7 +15,7 @@ import tarfile
 import tempfile
 from typing import Iterator, Optional, Sequence
 
-from basics import _git, atomic
+from basics import git, atomic
 from basics.manifest import MANIFEST, Trouble, digest, read_manifest
 
 from .news import News
@@ -81,8 +81,8 @@ def lay_over(kit: pathlib.Path, into: pathlib.Path, may_check: bool = True
     _refresh_editor(into)
     for line in itertools.chain(news.lines(), news.setbacks(may_check)):
         print(line, flush=True)
-    if _git.is_repository(into.resolve()):
-        print(f"Commit the whole update, with its new files:\n  {_git.COMMIT}"
+    if git.is_repository(into.resolve()):
+        print(f"Commit the whole update, with its new files:\n  {git.COMMIT}"
               "\nIf you have a partner, push. They run git pull, and not make "
               "update.")
 

@@ -31,7 +31,7 @@ from conclave.course.results import TestResult
 from conclave.course.spec import Lab
 from conclave.engine import workers
 from conclave.engine.explore import CRASHES
-from conclave.engine._build import build_trials, order_for
+from conclave.engine.build import build_trials, order_for
 from conclave.engine.trial import Trial
 from conclave.submissions.build import CHECKER, build_word
 from conclave.worlds import sim_process

@@ -10,7 +10,7 @@ import textwrap
 from dataclasses import asdict, dataclass, field
 from typing import Dict, List, Mapping, Sequence
 
-from basics import _privacy
+from basics import privacy
 from conclave.course.results import replace_file
 
 from ..reports.page import _e
@@ -127,7 +127,7 @@ def _told(one: Quarrel, count: int) -> List[str]:
 
 def write(matrix: Matrix, folder: pathlib.Path) -> None:
     """The page, and the same as JSON."""
-    _privacy.mkdir(folder)
+    privacy.mkdir(folder)
     replace_file(folder / DATA, json.dumps(asdict(matrix), indent=1) + "\n")
     replace_file(folder / PAGE, page(matrix))
 

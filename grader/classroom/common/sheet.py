@@ -19,7 +19,7 @@ import re
 from dataclasses import dataclass
 from typing import List, Optional, Sequence
 
-from basics import _denied
+from basics import denied
 
 from . import workbook
 from .decoded import ERRORS, decode
@@ -73,7 +73,7 @@ class Sheet:
         except FileNotFoundError:
             raise Trouble(f"{path} does not exist") from None
         except OSError as error:
-            raise Trouble(_denied.unreadable(path) or
+            raise Trouble(denied.unreadable(path) or
                           f"{path} cannot be read: {error.strerror}") from None
         if len(data) > MAX_BYTES:
             raise workbook.too_large(str(path), MAX_BYTES >> 20, "MiB")

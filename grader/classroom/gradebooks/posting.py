@@ -13,7 +13,7 @@ import pathlib
 from dataclasses import dataclass, field
 from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
-from ..common._grouping import name_list
+from ..common.grouping import name_list
 from ..common.notice import notice
 from ..common.trouble import Trouble
 from ..ledger.postings import Posting, Request

@@ -18,12 +18,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Iterator, List, Optional, Sequence
 
-from basics import _privacy
+from basics import privacy
 from conclave.common import surroundings
 
 from ..common.progress import Progress
 from ..common.trouble import Trouble
-from ..intake import _entry_json
+from ..intake import entry_json
 from ..intake.entries import Entry
 from ..results import store
 from . import grading
@@ -58,8 +58,8 @@ class Ended:
 @contextmanager
 def claim(results: pathlib.Path, part: str = "") -> Iterator[None]:
     """One class run at a time in a folder of results, or one of each part."""
-    _privacy.mkdir(results)
-    with _privacy.open_file(results / f".lock{part}", "a+") as file:
+    privacy.mkdir(results)
+    with privacy.open_file(results / f".lock{part}", "a+") as file:
         try:
             surroundings._flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
@@ -131,7 +131,7 @@ class Crew:
             await asyncio.sleep(0)  # Signals are handled only between tasks.
             return self._told(job, 0, f"{kept.how} {kept.line()}")
         with tempfile.NamedTemporaryFile("w", prefix="cv-entry-") as file:
-            file.write(_entry_json.dumps(job.entry))
+            file.write(entry_json.dumps(job.entry))
             file.flush()
             return await self._call(job, [*map(str, job.entry.paths), "--stored-entry", file.name])
 

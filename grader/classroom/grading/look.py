@@ -12,7 +12,7 @@ import pathlib
 import tempfile
 from typing import List, Mapping, Sequence, Tuple
 
-from ..intake import _written_work, download, written
+from ..intake import written_work, download, written
 from ..intake.entries import Entry
 from ..intake.unpack import Refused
 from . import grading
@@ -34,8 +34,8 @@ def look(found: Sequence[Entry], labs: Sequence[str],
                 damage = download.damage(entry)
                 if damage:
                     raise Refused(damage)
-                work = _written_work.unpack(
-                    entry, files, _written_work.Wanted(
+                work = written_work.unpack(
+                    entry, files, written_work.Wanted(
                         names, graded, grading.ROOT, documents))
                 top, more = written.gather(files, names, graded, grading.ROOT)
                 held = ", ".join(
@@ -49,7 +49,7 @@ def look(found: Sequence[Entry], labs: Sequence[str],
     return lines, refused
 
 
-def _with_written_work(stage: str, work: _written_work.WrittenWork) -> str:
+def _with_written_work(stage: str, work: written_work.WrittenWork) -> str:
     names = ["answers"] if f"{stage}.md" in work.files else []
     names += [name.partition("/")[2] for name in work.files
               if name.startswith(f"{stage}/")]

@@ -7,7 +7,7 @@ import re
 from typing import Dict, List, Sequence, Tuple
 
 from basics.lab_names import name_of
-from conclave.course import _hours_spent
+from conclave.course import hours_spent
 
 from ..common.decoded import ERRORS, decode
 from .entries import printable
@@ -25,7 +25,7 @@ def is_blank(content: bytes, stage: str, kit: pathlib.Path) -> bool:
 
 
 def _lines(content: bytes) -> "set[str]":
-    text, _ = _hours_spent.split(_utf8(content).decode("utf-8", "replace"))
+    text, _ = hours_spent.split(_utf8(content).decode("utf-8", "replace"))
     return {line.strip() for line in text.splitlines()} - {""}
 
 

@@ -24,7 +24,7 @@ import zipfile
 from contextlib import contextmanager
 from typing import IO, Callable, Iterator, Optional, Tuple
 
-from basics import _denied
+from basics import denied
 
 from ..common.trouble import Trouble
 
@@ -62,7 +62,7 @@ def opened(path: pathlib.Path) -> IO[bytes]:
     try:
         handle = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
     except OSError as error:
-        raise Broken(_denied.unreadable(path) or f"{ascii(path.name)} cannot be read: "
+        raise Broken(denied.unreadable(path) or f"{ascii(path.name)} cannot be read: "
                      f"{error.strerror}") from None
     if not stat.S_ISREG(os.fstat(handle).st_mode):
         os.close(handle)

@@ -1,7 +1,7 @@
 """One attempt: who submitted it, when, and where its files are.
 
-The readers of downloads report attempts, marks/_known_attempts.py adds those
-of earlier downloads, and marks/_selection.py decides which one counts.
+The readers of downloads report attempts, marks/known_attempts.py adds those
+of earlier downloads, and marks/selection.py decides which one counts.
 """
 
 from __future__ import annotations

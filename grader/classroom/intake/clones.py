@@ -14,7 +14,7 @@ import re
 import subprocess
 from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
-from ..results import _memo
+from ..results import memo
 from .archives import Broken
 from .attempt import COMMIT, TAG, Attempt
 
@@ -47,7 +47,7 @@ def _git(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
                      ) from error
 
 
-_remember: _memo.Remember = _memo.always_compute
+_remember: memo.Remember = memo.always_compute
 
 
 @contextlib.contextmanager
@@ -55,10 +55,10 @@ def _remembering(path: pathlib.Path) -> Iterator[None]:
     """Keeps git's replies in a file, so an unchanged clone runs no git."""
     global _remember
     try:
-        with _memo.kept_in(path) as _remember:
+        with memo.kept_in(path) as _remember:
             yield
     finally:
-        _remember = _memo.always_compute
+        _remember = memo.always_compute
 
 
 def _state(clone: pathlib.Path) -> str:

@@ -14,7 +14,7 @@ from typing import Dict, Mapping, Sequence
 
 from conclave.submissions import findings
 
-from . import _written_work, content, written
+from . import written_work, content, written
 from .attempt import FILES, TAG
 from .entries import Entry
 from .unpack import Refused
@@ -43,9 +43,9 @@ def of_earlier_attempts(entry: Entry, stages: Sequence[str],
         with tempfile.TemporaryDirectory(prefix="cv-class-") as name, \
                 contextlib.suppress(Refused):
             files = pathlib.Path(name, "files")
-            work = _written_work.unpack(
+            work = written_work.unpack(
                 dataclasses.replace(entry, attempt=attempt), files,
-                _written_work.Wanted(stages, labs, kit, documents))
+                written_work.Wanted(stages, labs, kit, documents))
             top, _ = written.gather(files, stages, labs, kit)
             found[attempt.when or attempt.id] = of(top, work.graded_texts())
     return found

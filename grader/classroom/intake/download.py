@@ -16,12 +16,12 @@ import time
 import zipfile
 from typing import Dict, List
 
-from basics import _privacy
+from basics import privacy
 
 from ..common.trouble import Trouble
 from ..results import store
 from . import archives, entries
-from ._gradescope_yaml import MAX_METADATA_BYTES, METADATA
+from .gradescope_yaml import MAX_METADATA_BYTES, METADATA
 from .platforms import _flat_names, by_address
 from .unpack import MAX_ARCHIVE_BYTES
 
@@ -70,7 +70,7 @@ def _flattened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
                 copy = partial / flat.get(name, name)
                 copy.parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy2(path / name, copy)
-            _privacy.grant(partial, done)
+            privacy.grant(partial, done)
             os.replace(partial, done)
     return done
 
@@ -121,7 +121,7 @@ def _extracted(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
             shutil.rmtree(partial, ignore_errors=True)
             partial.mkdir()
             _extract(archive, partial)
-            _privacy.grant(partial, done)
+            privacy.grant(partial, done)
             os.replace(partial, done)
     return done
 

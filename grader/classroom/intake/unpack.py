@@ -17,7 +17,7 @@ import shutil
 import stat
 from typing import IO, List, Optional, Sequence, Set
 
-from basics import _denied
+from basics import denied
 from conclave.submissions.stage_files import decoded, is_source
 
 from ..common.trouble import Trouble
@@ -256,7 +256,7 @@ def _unreadable(entry: Entry) -> List[str]:
                       if not name.startswith(_OF_FINDER)]
     for path in paths:
         if not (os.access(path, os.R_OK) or os.path.islink(path)):
-            return [_denied.unreadable(path)]
+            return [denied.unreadable(path)]
     return []
 
 
@@ -281,7 +281,7 @@ def _copy_commit(clone: pathlib.Path, commit: str, into: _Into) -> None:
 
 def _copy_folder(top: pathlib.Path, into: _Into, apart: bool) -> None:
     for where, folders, names in os.walk(top, onerror=lambda error: into.give_up(
-            _denied.unreadable(error.filename) or str(error))):
+            denied.unreadable(error.filename) or str(error))):
         here = pathlib.Path(where)
         folders[:] = sorted(set(folders) - set(_DROPPED))
         for name in sorted(names) + [one for one in folders

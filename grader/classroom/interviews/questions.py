@@ -10,7 +10,7 @@ import re
 from dataclasses import dataclass
 from typing import Any, Dict, List, Mapping, Sequence, Tuple
 
-from conclave.course._citations import with_names
+from conclave.course.citations import with_names
 from conclave.common.failure import FAILED
 from conclave.course.results import TestResult
 from conclave.puzzles import catalog, mutants

@@ -28,7 +28,7 @@ from conclave.course.results import TestResult
 from conclave.course.spec import EXPLORATION, SIM
 from conclave.course.tasks import Task
 from conclave.engine import workers
-from conclave.engine._build import Build
+from conclave.engine.build import Build
 from conclave.engine.order import Order
 from conclave.engine.trial import Trial
 from conclave.processes import reaper

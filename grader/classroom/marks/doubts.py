@@ -16,7 +16,7 @@ from conclave.course.course_file import Assignment, CourseFile
 from ..common.notice import about, notice
 from ..common.trouble import Trouble
 from ..results.store import Graded
-from ..roster import _team_table, identity, people
+from ..roster import team_table, identity, people
 from . import lateness, omitted_keys
 from .lateness import Late
 
@@ -199,11 +199,11 @@ def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
 def _about_teams(path: pathlib.Path, encoding: str,
                  directory: Optional[identity.Directory]) -> List[str]:
     try:
-        teams, warnings = _team_table.read(path, encoding)
+        teams, warnings = team_table.read(path, encoding)
     except Trouble as error:
         return [str(error)]
     if directory:
-        warnings += _team_table.check(teams, directory)
+        warnings += team_table.check(teams, directory)
     return warnings
 
 

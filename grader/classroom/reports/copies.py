@@ -13,7 +13,7 @@ import re
 from typing import (AbstractSet, FrozenSet, Iterable, List, Mapping,
                     NamedTuple, Optional, Set, Tuple)
 
-from basics import _step_names
+from basics import step_names
 from conclave.common import c_source
 
 from ..grading.grading import ROOT
@@ -51,7 +51,7 @@ class Match(NamedTuple):
         if kind == "selftest":
             return f"the solution '{name}' in grader/selftest"
         if kind == "model":
-            step = _step_names.shown(f"{lab}/{name}") if lab else name
+            step = step_names.shown(f"{lab}/{name}") if lab else name
             return f"the kit's model answer after step {step}"
         return "the reference solution" + (f" of kit {name}" if name else "")
 

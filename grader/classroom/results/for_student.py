@@ -20,7 +20,7 @@ import shutil
 import zipfile
 from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence, Tuple
 
-from basics import _privacy
+from basics import privacy
 from basics.atomic import replace_file, replacing
 from conclave.course.scoring import Deduction, outcome_of, with_stack
 from conclave.reports import index_page, timeline
@@ -51,13 +51,13 @@ def write(folder: pathlib.Path, result: shown.Result, refused: str = "",
     """Makes it anew from a student's folder; all but grade.txt. A partner's
     pages come from source."""
     place, source = folder / store.FOR_STUDENT, source or folder
-    _privacy.mkdir(place)
+    privacy.mkdir(place)
     there = str(result.get("submission", ""))
     result = at_home(result)
     view = shown.look(result)
     shutil.rmtree(place / store.PAGES, ignore_errors=True)
     if result["labs"] and (source / store.PAGES).is_dir():
-        _privacy.mkdir(place / store.PAGES)
+        privacy.mkdir(place / store.PAGES)
         _take_pages(source, place, view, result, there)
     _write_summaries(folder, view, refused)
     (folder / _SHOWN_GRADE).unlink(missing_ok=True)

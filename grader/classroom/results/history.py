@@ -12,7 +12,7 @@ import shutil
 from dataclasses import dataclass, field
 from typing import Dict, List, Optional
 
-from basics import _privacy
+from basics import privacy
 
 from ..common.trouble import Trouble
 from . import store
@@ -97,9 +97,9 @@ def save_files(results: pathlib.Path, one: Graded) -> None:
     """Call this before other work replaces a result."""
     place = files_of(results, one.student, one.meta["sha256"])
     if (one.folder / store.SUBMISSION).is_dir() and not place.exists():
-        _privacy.mkdir(place.parent)
+        privacy.mkdir(place.parent)
         partial = place.with_suffix(".part")
         shutil.copytree(one.folder / store.SUBMISSION, partial,
                         dirs_exist_ok=True)
-        _privacy.grant(partial, place)
+        privacy.grant(partial, place)
         partial.replace(place)

@@ -14,7 +14,7 @@ import dataclasses
 import pathlib
 from typing import Any, Container, Dict, List, Sequence, Set, Tuple
 
-from ..common._grouping import name_list
+from ..common.grouping import name_list
 from ..common.notice import notice
 from ..common.trouble import CONFLICT, Trouble
 from ..intake import entries

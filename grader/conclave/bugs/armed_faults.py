@@ -27,7 +27,7 @@ from ..common.failure import GraderError
 from ..course.discover import Course, test_id, with_more_tests
 from ..course.spec import EXPLORATION, SIM, Test
 from ..engine import workers
-from ..engine._build import Build
+from ..engine.build import Build
 from ..engine.trial import Trial
 from ..language.cluster import Cluster
 from ..language.disk_settings import is_fault

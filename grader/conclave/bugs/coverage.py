@@ -26,12 +26,12 @@ from ..common import surroundings
 from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
 from ..course import discover
-from ..course._deadline_names import lab_argument
+from ..course.deadline_names import lab_argument
 from ..course.deadline_steps import _optional_files
 from ..course.discover import Course
 from ..course.spec import HUNTING, SIM
 from ..engine import workers
-from ..engine._build import Build
+from ..engine.build import Build
 from ..engine.explore import CRASHES
 from ..engine.trial import Trial
 from ..reports.report import Report

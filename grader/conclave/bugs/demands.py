@@ -25,7 +25,7 @@ from typing import Iterator, List, NamedTuple, Sequence, Tuple
 from basics.lab_names import name_of
 
 from ..common.failure import GraderError
-from ..course import _markdown, discover
+from ..course import markdown, discover
 from ..course.results import replace_file
 from ..submissions.build import build_word
 from .planted import Bug, load_all
@@ -78,7 +78,7 @@ def _prose(path: pathlib.Path) -> str:
                     for one in re.findall(r"/\*(.*?)\*/", text, re.S)]
         return "\n\n".join(comments + [one.partition("/*")[0] for one
                                        in _CONSTANT.findall(text)])
-    return re.sub(r"(?s)```.*?```", "", _NO_DEMANDS.sub("\n", _markdown.masked(text)))
+    return re.sub(r"(?s)```.*?```", "", _NO_DEMANDS.sub("\n", markdown.masked(text)))
 
 
 def _sentences(text: str) -> Iterator[str]:

@@ -30,13 +30,13 @@ from ..common import surroundings
 from ..common.cpus import usable_cpus
 from ..common.failure import PASSED, GraderError
 from ..course import discover
-from ..course._deadline_names import lab_argument
+from ..course.deadline_names import lab_argument
 from ..course.discover import Course
 from ..course.official import with_hidden
 from ..course.results import ON_REFERENCE, TestResult, replace_file
 from ..course.spec import EXPLORATION, HUNTING, SIM, Test
 from ..engine import workers
-from ..engine._build import Build
+from ..engine.build import Build
 from ..engine.trial import Trial
 from ..language.cluster import Cluster
 from ..reports.report import Report

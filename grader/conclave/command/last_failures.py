@@ -3,7 +3,7 @@
 Each submission directory has one JSON file under the build directory. A seed
 stays in it until its test passes with that seed, in the same mode. --failed
 runs each test's oldest seed. A directory next to that file has what
-engine/_recheck.py needs to tell a fix from a lucky pass.
+engine/recheck.py needs to tell a fix from a lucky pass.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ import pathlib
 import re
 from typing import Callable, Dict, List, Sequence, Set, Tuple
 
-from basics import _step_names
+from basics import step_names
 from basics.lab_names import split
 
 from ..course import discover, retired_steps, tasks
@@ -83,7 +83,7 @@ def is_one_task(courses: Sequence[Course], names: Sequence[str]) -> bool:
 def _is_step(folder: str, word: str) -> bool:
     """Whether a word is a label, a number, or the name of a step of a lab."""
     return bool(re.fullmatch(tasks.LABEL,
-                             _step_names.label(_LABS / folder, word)))
+                             step_names.label(_LABS / folder, word)))
 
 
 def _check(course: Course, word: str) -> List[Tuple[Course, Test]]:
@@ -147,7 +147,7 @@ def _number_notes(courses: Sequence[Course], names: Sequence[str]
 
 def _of_steps(lab: Lab) -> List[str]:
     """The names of a lab's steps, without the lab's."""
-    return list(_step_names.declared(_LABS / lab.folder).values())
+    return list(step_names.declared(_LABS / lab.folder).values())
 
 
 def left_out(courses: Sequence[Course], names: Sequence[str],

@@ -13,7 +13,7 @@ from typing import Callable, Dict, List, Mapping, Sequence
 from basics import strays
 
 from ..common.failure import GraderError
-from . import _test_copies, discover, inputs
+from . import copied_tests, discover, inputs
 from .discover import Course
 from .spec import _OWN_PART, Lab, Test
 
@@ -45,7 +45,7 @@ def add(root: pathlib.Path, courses: Sequence[Course],
     top = root / DIRECTORY
     paths = [path for path in strays.glob(top, "**/[!.#]*")
              if path.suffix in loaders]
-    _test_copies.forget(top)
+    copied_tests.forget(top)
     by_folder = {course.lab.folder: course for course in courses}
     try:
         for path in paths:
@@ -53,12 +53,12 @@ def add(root: pathlib.Path, courses: Sequence[Course],
     except BadOwnTest:
         # Copies come last now, so that they yield to their originals.
         by_folder = {course.lab.folder: course for course in courses}
-        paths.sort(key=lambda path: len(_test_copies.original_of(path, top)))
+        paths.sort(key=lambda path: len(copied_tests.original_of(path, top)))
         for path in paths:
             try:
                 _add_to_lab(root, by_folder, path, loaders[path.suffix])
             except BadOwnTest as error:
-                if not _test_copies.ignore(path, top,
+                if not copied_tests.ignore(path, top,
                                            f"has an error: {error}"):
                     raise
     for folder, course in by_folder.items():

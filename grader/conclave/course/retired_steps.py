@@ -5,7 +5,7 @@ Students' notes and scripts still use these labels.
 
 from __future__ import annotations
 
-from basics import _step_names
+from basics import step_names
 
 _SUCCESSORS = {
     "persistence/5a": "5b",
@@ -35,6 +35,6 @@ def note(lab: str, label: str) -> str:
     old, new = f"{lab}/{label}", f"{lab}/{successor(lab, label)}"
     if old in _REMOVED:
         return (f"Step {old} is gone: {_REMOVED[old]}. Its remaining tests "
-                f"are in the check of {_step_names.shown(new)}.")
+                f"are in the check of {step_names.shown(new)}.")
     return "" if old == new else \
-        f"Step {old} is now part of {_step_names.shown(new)}."
+        f"Step {old} is now part of {step_names.shown(new)}."

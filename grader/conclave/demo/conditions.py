@@ -13,7 +13,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Mapping, Sequence, Set, Tuple
 
-from . import _observations as seen
+from . import observations as seen
 from .overview import Overview
 
 

@@ -6,7 +6,7 @@ import os
 import re
 from typing import List, Optional, Sequence
 
-from ..common import _warning_cost
+from ..common import warning_cost
 from .sources import Sources
 
 MAX_ERROR_ROWS = 20
@@ -41,7 +41,7 @@ def messages(text: str, level: str) -> List[Message]:
 
 def _heading(warnings: Sequence[Message]) -> str:
     text = "\n".join(message[0] for message in warnings)
-    return f"Compiler warnings ({_warning_cost.of(text)}):"
+    return f"Compiler warnings ({warning_cost.of(text)}):"
 
 
 def rows(lines: Sequence[str]) -> int:
@@ -76,19 +76,19 @@ def errors(text: str, sources: Optional[Sources] = None) -> List[str]:
 
 def _with_cause(found: List[Message], sources: Sources) -> List[Message]:
     """Adds a note to the first error, if the source shows its cause."""
-    from . import _misplaced  # Code that compiles does not need it.
+    from . import misplaced  # Code that compiles does not need it.
     first, *others = found
     for place in sources.places(first[0])[:1]:
         source = sources.text(place.path)
         for path in place.path, *sources.included(place.path):
-            note = _misplaced.unclosed(source, place.line) or \
-                _misplaced.unbalanced(sources.text(path))
+            note = misplaced.unclosed(source, place.line) or \
+                misplaced.unbalanced(sources.text(path))
             if note:
                 file = first[0].partition(":")[0] + ":"
                 return [[*first[:3], f"{path}:{note.line}: note: {note.text}"],
                         *(other for other in others
                           if not other[0].startswith(file))]
-        note = _misplaced.at_error(source, place.line)
+        note = misplaced.at_error(source, place.line)
         if note:
             return [[*first[:3],
                      f"{place.path}:{note.line}: note: {note.text}"], *others]

@@ -19,7 +19,7 @@ from typing import Callable, List, Sequence
 from ..common.failure import GraderError
 from ..course.results import Grade, TestResult
 from ..course.spec import SIM
-from ..observed._votes import VOTING_LAB
+from ..observed.votes import VOTING_LAB
 from ..reports.telling import reported
 from ..submissions.build import Builder, Recipe
 from ..submissions.mixed import MixedBuild

@@ -10,11 +10,11 @@ from typing import Callable, Iterable, List, Optional, Sequence
 from ..course.results import TestResult
 from ..language.scene import Scene
 from ..language.story import Step
-from ..observed._lost_entries import Fate, LostEntries
+from ..observed.lost_entries import Fate, LostEntries
 from ..observed.disk_events import Change, Crash, DiskHistory, Error, Event
 from ..observed.record import APPLY, Moment
 from ..processes import backtrace
-from ..reports import _lost_text, disk_text
+from ..reports import lost_text, disk_text
 from . import last_fault
 
 DISK_LINES = 8  # the last operations of a node, among its log lines
@@ -112,8 +112,8 @@ def _lost_entry_lines(lost: LostEntries, history: DiskHistory, scene: Scene,
                       stack_text: Callable[[Change], str]) -> List[str]:
     """What became of the entries' bytes, and the faults that affected them."""
     node = lost.recovery.node
-    lines = _lost_text.lines(lost, len(scene.ids) - len(scene.seats) > 1,
-                             stack_text)
+    lines = lost_text.lines(lost, len(scene.ids) - len(scene.seats) > 1,
+                            stack_text)
     if lines and lost.power_failure not in lost.faults:
         unsynced = []
     relevant = copy.copy(history)

@@ -15,7 +15,7 @@ import subprocess
 import urllib.parse
 from typing import Callable, Iterator, NamedTuple, Optional, Sequence
 
-from basics import _privacy
+from basics import privacy
 
 from ..submissions.submission import BadSubmission
 
@@ -267,7 +267,7 @@ def export(
     exported = recorded.with_name("exported")
     exported.write_text(text)
     try:
-        with _privacy.open_file(target, "w") as file:
+        with privacy.open_file(target, "w") as file:
             file.write(text)
     except OSError as error:
         raise BadSubmission(

@@ -12,7 +12,7 @@ from ..common import surroundings
 from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
 from ..course import discover
-from ..course._deadline_names import lab_argument
+from ..course.deadline_names import lab_argument
 from ..course.spec import SIM
 from ..reports.report import Report
 from ..submissions.build import Builder

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import Callable, Container
 
 from ..common.failure import FAILED, PASSED
-from ..course._markdown import masked, unmasked
+from ..course.markdown import masked, unmasked
 from ..course.results import TestResult
 from ..course.rule import tidy
 from ..course.spec import HUNTING, SIM, Test

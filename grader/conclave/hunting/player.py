@@ -27,7 +27,7 @@ from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional
 from ..common import config_keys
 from ..common.failure import GraderError
 from ..engine.workers import fork_with_pipe
-from ..processes import _cpu_time, process, reaper
+from ..processes import cpu_time, process, reaper
 from ..processes.sandbox import OPEN, TOOL, Sandbox
 from ..submissions.build import CHECKER
 from ..worlds.sim_process import Simulator
@@ -100,7 +100,7 @@ class Player:
 
     def _end(self) -> None:
         self._orders.close()
-        _cpu_time.kill(self._process, self._bench.sandbox)
+        cpu_time.kill(self._process, self._bench.sandbox)
         reaper.end_group(self._process)
         self._leave()
 

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from typing import (TYPE_CHECKING, Any, Dict, Iterable, List, Optional,
                     Sequence, Set, Tuple)
 
-from ..common import _difference
+from ..common import difference
 from ..common.failure import Failure, GraderError
 from ..common.patience import (COMMAND_LIMIT_S, POLL_S, PROGRESS_LIMIT_S,
                                Patience)
@@ -300,5 +300,5 @@ def _check_fate(made: Proposal, book: Dict[int, Tuple[int, Act]],
                 f"the entry applied at index {made.index} was "
                 f"{name_of(act.head) if act.size else 'a no-op'} of "
                 f"term {act.term}"
-                + (_difference.of_bytes(made.data, act.head, act.size) if act.size else ""),
+                + (difference.of_bytes(made.data, act.head, act.size) if act.size else ""),
                 rule=_PROMISE, node=made.node, violates="seen-commit")

@@ -10,7 +10,7 @@ from typing import Iterator, List, Optional, Sequence
 
 from ..command.options import UsageError
 from ..reports.explanation import short_path
-from . import _values
+from . import changed_values
 from .checkpoints import Checkpoint
 from .history import Change, Unfinished
 from .screen import BOLD, RED, YELLOW, Line
@@ -103,13 +103,13 @@ def _since_start(session: Session, width: int) -> List[Line]:
 
 def _diffs(session: Session, changes: Sequence[Change], width: int,
            older: int = 0) -> List[Line]:
-    found = _values.introduction(session, older)
+    found = changed_values.introduction(session, older)
     for change in changes:
         state = " (new)" if change.old is None else \
             " (deleted)" if change.new is None else ""
         path = short_path(session.progress.submission / change.name)
         found += [Line(), Line(path + state, BOLD), *(
-            _values.diff(change, session.values, width)
+            changed_values.diff(change, session.values, width)
             or [Line("No line differs, except perhaps in its ending.")])]
     return found
 

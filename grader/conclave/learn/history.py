@@ -14,7 +14,7 @@ import time
 from typing import (Dict, Iterable, Iterator, List, Mapping, NamedTuple,
                     Optional, Sequence, Set, Tuple)
 
-from basics import _bookmark, atomic, lab_names, sources
+from basics import bookmarks, atomic, lab_names, sources
 
 from ..course import kit, starters
 from ..submissions import begun
@@ -25,7 +25,7 @@ from .code import definitions
 from .progress import Progress
 from .route import Step
 
-DIRECTORY = _bookmark.DIRECTORY
+DIRECTORY = bookmarks.DIRECTORY
 
 
 class Change(NamedTuple):

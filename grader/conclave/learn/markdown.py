@@ -7,7 +7,7 @@ import posixpath
 import re
 from typing import List
 
-from ..course._file_account import _wrapped
+from ..course.file_account import _wrapped
 
 _BLOCK = re.compile(
     r"^ *```.*\n(?P<code>(?:.*\n)*?) *```.*\n"

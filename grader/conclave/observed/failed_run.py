@@ -22,7 +22,7 @@ from .raft_state import RaftState
 from .record import APPLY, Act
 
 if TYPE_CHECKING:
-    from ._lost_entries import LostEntries
+    from .lost_entries import LostEntries
 
 START, END, PAUSE, RESUME = "start", "end", "pause", "resume"
 

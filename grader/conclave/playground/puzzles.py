@@ -17,7 +17,7 @@ from ..scenarios.narration import instruction
 from ..scenarios.scenario import PASSIVE, Scenario
 from ..submissions.build import NotBuilt
 from . import tours
-from ._cited_label import without_number
+from .cited_label import without_number
 from .recorder import Outcome
 from .runner import Runner
 

@@ -22,7 +22,7 @@ from typing import (TYPE_CHECKING, Any, Dict, Iterable, List, NamedTuple,
 
 from basics.atomic import replace_file
 
-from ..common._build_directory import build_word
+from ..common.build_directory import build_word
 from ..scenarios.questions import Question, view_at
 
 if TYPE_CHECKING:

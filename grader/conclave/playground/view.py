@@ -8,7 +8,7 @@ from typing import (TYPE_CHECKING, Collection, Dict, List, Optional, Sequence,
 
 from ..picture.messages import ROUTINE, Message
 from ..picture.view import MessageView, NodeView, View
-from ._cited_label import cited_label
+from .cited_label import cited_label
 
 if TYPE_CHECKING:
     from ..scenarios.player import Player

@@ -211,7 +211,7 @@ class Process:
             self._popen.send_signal(number)
             return
         # Its monitor ends when all is gone; it passes no signals on.
-        # Killing the namespace's init would lose the CPU time (_cpu_time.py).
+        # Killing the namespace's init would lose the CPU time (cpu_time.py).
         pid = self.inner_pid()
         if number == signal.SIGKILL:
             pid = pid or self._inside

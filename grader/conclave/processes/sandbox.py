@@ -23,7 +23,7 @@ import tempfile
 from dataclasses import dataclass
 from typing import List, Mapping, Optional, Sequence
 
-from basics import _privacy
+from basics import privacy
 
 from .sandbox_toolchain import SYSTEM as _SYSTEM, Toolchain
 from .sandbox_why import closed_to_others
@@ -50,7 +50,7 @@ LIMITS_OF: Mapping[str, Mapping[str, int]] = {
            "nproc": 4096, "cpu": 120},
 }
 _FILTER = {NODE: "--node", SIM: "--tool", TOOL: "--tool"}
-_GROUP = _privacy.SANDBOX_GROUP
+_GROUP = privacy.SANDBOX_GROUP
 
 # What the system's programs read.
 _ETC = ("/etc/ld.so.cache", "/etc/alternatives")
@@ -196,10 +196,10 @@ def _admit(path: pathlib.Path, access: int = os.X_OK) -> None:
 def _open_for_sandbox(path: pathlib.Path, with_content: bool) -> None:
     """Lets the sandbox's user reach a built or temporary file, whatever the
     umask was. The kit's sources and the user's directories stay as they are."""
-    build = _privacy.build_directory()
-    tops = build, pathlib.Path(tempfile.gettempdir()), _privacy.ROOT, pathlib.Path("/tmp")
+    build = privacy.build_directory()
+    tops = build, pathlib.Path(tempfile.gettempdir()), privacy.ROOT, pathlib.Path("/tmp")
     top = next((parent for parent in path.parents if parent in tops), None)
-    if top in (None, _privacy.ROOT) or not path.exists():
+    if top in (None, privacy.ROOT) or not path.exists():
         return
     for parent in path.parents:
         if top in parent.parents or parent == build and not build.stat().st_mode & 0o070:

@@ -9,7 +9,7 @@ from basics.lab_names import name_of
 from ..common.failure import GRADER_ERROR
 from ..course import guidance, own_tests
 from ..course.results import TestResult
-from ..course._citations import with_names
+from ..course.citations import with_names
 from ..course.rule import Rule
 from ..course.spec import HUNTING
 from .telling import ROOT

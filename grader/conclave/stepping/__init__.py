@@ -9,9 +9,9 @@
     trail.py, values.py    turn the records into lines and values
     encoder.py             makes the page's data
     opening.py             chooses the line at which the page opens
-    _visits.py             reads the page's data as executed lines
-    _annotations.py        describes each line's values for `make learn`
-    _outcomes.py           names the values that are outcomes
+    visits.py             reads the page's data as executed lines
+    line_values.py        describes each line's values for `make learn`
+    outcomes.py           names the values that are outcomes
 
 reports/page/debugger/ shows the data.
 """

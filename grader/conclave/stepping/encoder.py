@@ -8,7 +8,7 @@ from typing import Any, Dict, Hashable, List, Set, Tuple
 
 from ..observed.raft_state import self_reported
 from . import window
-from ._store import StoreHistory
+from .store import StoreHistory
 from .program import Program
 from .recording import CRASHED, RETURNED, Record, Recording, Step, Writer
 from .trail import LOCAL_WRITE, Trail, Turn, Value, Visit

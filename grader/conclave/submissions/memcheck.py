@@ -9,7 +9,7 @@ import re
 from dataclasses import dataclass
 from typing import Sequence, Tuple
 
-from . import _definitions
+from . import c_definitions
 from .build import Builder, Recipe
 from .make_output import _ERROR
 
@@ -76,7 +76,7 @@ class MemcheckBuild:
             return error[0]
         # Only an optimizing compiler uses a plain `inline` definition.
         for name in _UNDEFINED.findall(text):
-            for place in _definitions.places(labs.values(), name):
+            for place in c_definitions.places(labs.values(), name):
                 return (f"{place}: {name}() does not link; if it is inline, "
                         "make it static")
         return text.strip().partition("\n")[0] or "make printed nothing"

@@ -11,7 +11,7 @@ from typing import List
 from ..common.defects import Defect
 from ..common.failure import CRASHED, FAILED
 from ..language.node import GAVE_UP
-from . import _end_places
+from . import end_places
 
 _LINE_END = re.compile(r" /(?= +(?:\w+ )?at )")  # between the lines
 _DEFECT = re.compile(" /defect=(%s)(?= /|<<|$)" % "|".join(Defect))
@@ -77,7 +77,7 @@ def in_words(how: str) -> str:
     """What happened, with the student's line that each part of it leads to, or
     the kit's where there is none."""
     lines = lines_of(how)
-    places = _end_places.places(lines)
+    places = end_places.places(lines)
     return lines[0] + (f" ({'; '.join(places)})" if places else "")
 
 

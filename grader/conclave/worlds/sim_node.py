@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Callable, Dict, List, Tuple
 
-from ..common._node_ends import KILLED, OwnEnd
+from ..common.node_ends import KILLED, OwnEnd
 from ..common.failure import Failure
 from ..common.resp import Connection
 from ..language.node import (KEEPS_RUNNING, Node, at_its_start,
                              fatal_exit)
 from ..processes.process import LogLine
-from . import _end_places, sim_end
+from . import end_places, sim_end
 
 if TYPE_CHECKING:
     from .sim_world import SimWorld
@@ -182,5 +182,5 @@ class SimNode(Node):
             at_start=not self.serves, looped=self._end.is_loop, defect=defect,
             hit_barrier=self._end.is_at_barrier(how),
             violates="restarts" if self.failed_restart == self.lives else "")
-        failure.place = _end_places.only_place(sim_end.lines_of(how))
+        failure.place = end_places.only_place(sim_end.lines_of(how))
         return failure

@@ -9,14 +9,14 @@ import shutil
 import unittest
 from unittest import mock
 
-from classroom.intake import _brightspace_names
-from classroom.reports import _questions
+from classroom.intake import brightspace_names
+from classroom.reports import questions
 from classroom.results import store
 from classroom.roster import people
 from conclave.course import course_file, hand_in_warnings
 from conclave.course.itinerary import Itinerary
 from intake_class import COURSE, IntakeClass
-from packing import _overview
+from packing import overview
 from paths import ROOT
 
 SLOW = 6
@@ -176,7 +176,7 @@ class Questions(Course):
                                  f"solution/1-rpc/answers.md; .*{advice}")
 
     def test_rubrics_without_points_get_no_factor(self):
-        with mock.patch.object(_questions, "_RUBRIC",
+        with mock.patch.object(questions, "_RUBRIC",
                                re.compile(r"Question (1)(?s:.*?)\((2)")):
             self.assertIn("scale their sum to a maximum of 6",
                           self.do("d --lab rpc --accept", 1))
@@ -375,7 +375,7 @@ class Names(Course):
             self.assertNotIn("no submission", self.do(
                 f"d{at} --look --lab rpc --roster r.csv"))
             path, = pathlib.Path(f"d{at}").iterdir()
-            self.assertEqual(_brightspace_names.read(path).when,
+            self.assertEqual(brightspace_names.read(path).when,
                              "2026-10-01T22:35:00")
 
     def test_canvass_long_suffix_hides_no_written_work(self):
@@ -407,7 +407,7 @@ class Names(Course):
         self.write("course.ini", COURSE + "documents = DESIGN.md, *.pdf\n")
         itinerary = Itinerary(ROOT, course_file.find(ROOT))
         self.assertIn("| Documents | DESIGN.md, \\*.pdf |",
-                      _overview.tables(itinerary, "rpc"))
+                      overview.tables(itinerary, "rpc"))
 
 
 class Plans(Course):

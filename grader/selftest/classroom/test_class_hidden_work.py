@@ -13,7 +13,7 @@ from unittest import mock
 
 from classroom import cli
 from classroom.common.trouble import Trouble
-from classroom.intake import _gradescope_yaml
+from classroom.intake import gradescope_yaml
 from classroom.results import history
 from classroom.results.store import Graded
 from intake_class import COURSE
@@ -126,7 +126,7 @@ class Gradescope(Class):
             path.write_text(text[:at] + rng.choice(("", " ", "\n", ":", "- "))
                             + text[at + rng.randrange(30):])
             try:
-                self.assertTrue(_gradescope_yaml.read(path))
+                self.assertTrue(gradescope_yaml.read(path))
             except Trouble as error:
                 self.assertIn("m.yml", str(error))
 

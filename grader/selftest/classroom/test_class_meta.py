@@ -1,11 +1,11 @@
-"""Class grading uses only the keys of a student's record that results/_meta.py
+"""Class grading uses only the keys of a student's record that meta_keys.py
 declares. A misspelled key in `meta.get()` would silently read as "no".
 support/class_results.py also checks the records of every report."""
 
 import ast
 import unittest
 
-from classroom.results._meta import KEYS
+from classroom.results.meta_keys import KEYS
 from paths import ROOT
 
 
@@ -59,7 +59,7 @@ class Keys(unittest.TestCase):
     sources = {
         path.relative_to(ROOT): path.read_text()
         for path in (ROOT / "grader/classroom").rglob("*.py")
-        if path.name != "_meta.py"}
+        if path.name != "meta_keys.py"}
 
     def test_every_key_is_declared_once(self):
         used = [(key, path) for path, text in self.sources.items()

@@ -7,8 +7,8 @@ import re
 import zipfile
 from unittest import mock
 
-from classroom.intake import _canvas_names, platforms
-from classroom.roster._renames import KnownStudents
+from classroom.intake import canvas_names, platforms
+from classroom.roster.renames import KnownStudents
 from intake_class import COURSE, IntakeClass
 
 SLOW = 4
@@ -173,7 +173,7 @@ class Renames(IntakeClass):
             path = pathlib.Path(f"d/{name}_{late}{user}_{upload}{file}")
             self.code("d/ann_50_70100_a.c", 1)
             for users in [user], []:
-                found = _canvas_names.read(path, users)
+                found = canvas_names.read(path, users)
                 self.assertEqual((found.name, found.user, found.file),
                                  (name, user, file), path)
 

@@ -12,12 +12,12 @@ import zipfile
 from unittest import mock
 
 from classroom.grading import one
-from classroom.intake import _entry_json, clones
+from classroom.intake import entry_json, clones
 from classroom.reports import copies, similarity
 from classroom.results import store
 from class_results import OWN_CODE
-from conclave.course import _hours_spent, course_file, hand_in_warnings
-from conclave.submissions import _packed_documents
+from conclave.course import hours_spent, course_file, hand_in_warnings
+from conclave.submissions import packed_documents
 from intake_class import COURSE, IntakeClass
 from paths import ROOT
 
@@ -147,8 +147,8 @@ class Documents(Uploads):
         self.write("labs/1-rpc/big.pdf", "x" * ((8 << 20) + 1))
         with mock.patch.object(course_file, "find",
                                return_value=course_file.find(ROOT)):
-            packed = _packed_documents.collect(pathlib.Path(), ["1-rpc"],
-                                               ["1-rpc"])
+            packed = packed_documents.collect(pathlib.Path(), ["1-rpc"],
+                                              ["1-rpc"])
         self.assertEqual(list(packed.files), ["1-rpc/a.pdf"])
         self.assertEqual(
             [text.split(",")[0].split(";")[0] for text in packed.warnings],
@@ -262,14 +262,14 @@ class Hours(Uploads):
                 ("**~7,5 hrs.**", 7.5), ("10 to 14 hours", 12), ("\n\n9", 9),
                 ("", None), ("too many", None), ("3 days", None), ("0", None),
                 ("14-10", None), ("1,000", None), ("12 or 40", None)):
-            text, written = _hours_spent.split(with_hours(ANSWERED, value))
-            self.assertEqual(_hours_spent.hours(written), hours, value)
+            text, written = hours_spent.split(with_hours(ANSWERED, value))
+            self.assertEqual(hours_spent.hours(written), hours, value)
             self.assertEqual(text, ANSWERED.partition("\n## Hours")[0])
 
     def test_every_lab_asks_and_the_line_is_no_answer(self):
         for path in ROOT.glob("labs/*/answers.md"):
             self.assertEqual(
-                _hours_spent.split(with_hours(path.read_text(), 3))[1], "3")
+                hours_spent.split(with_hours(path.read_text(), 3))[1], "3")
         empty = "".join(ANSWERED.rsplit("Because.", 1))
         self.assertIn("question 7 is", hand_in_warnings.unanswered(
             "a", with_hours(empty, 3).encode())[0])
@@ -430,7 +430,7 @@ class Unchanged(Uploads):
         def grade_all(_options, _chosen, found, bench):
             for entry in found:
                 self.assertEqual(
-                    _entry_json.loads(_entry_json.dumps(entry)).facts(),
+                    entry_json.loads(entry_json.dumps(entry)).facts(),
                     entry.facts())
                 if not one._up_to_date(bench, entry):
                     names.append(entry.student)

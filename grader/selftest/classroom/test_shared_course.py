@@ -9,7 +9,7 @@ import random
 import re
 import subprocess
 
-from basics import _access_notes, _privacy
+from basics import access_notes, privacy
 from staff_server import (ASSISTANT, CLASS, CLOSED, EVERYONE, INSTRUCTOR, LABS,
                           PRIVATE, STAFF, STUDENT, Directory, Server, as_user,
                           make_directory, readable, tree)
@@ -128,7 +128,7 @@ class Permissions(Server):
         os.chmod("rpc/results", 0o770)  # New files get their writer's group.
         self.grade(ASSISTANT)
         self.check_access("rpc", True)
-        self.assertIn(f"the group {CLASS + 1} can", _access_notes.notes(
+        self.assertIn(f"the group {CLASS + 1} can", access_notes.notes(
             pathlib.Path("rpc/results/marks.csv"))[0])
 
     def test_a_closed_group_that_includes_students_is_named(self):
@@ -249,7 +249,7 @@ class Permissions(Server):
         link, target = pathlib.Path("rpc/latest"), pathlib.Path("rpc/first")
         link.symlink_to(target.name)
         for text in "new", "replaced":
-            with _privacy.private(), _privacy.open_file(link, "w") as file:
+            with privacy.private(), privacy.open_file(link, "w") as file:
                 file.write(text)
             self.assertTrue(link.is_symlink())
             self.assertEqual((target.read_text(), target.stat().st_uid),

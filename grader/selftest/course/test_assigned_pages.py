@@ -15,7 +15,7 @@ from conclave.course import discover, official, tasks
 from conclave.course.itinerary import Itinerary
 from full_run import IS_FULL
 from generated_courses import FIRST_ROUND, FOLDERS, labels, plan_of
-from packing import _second_page, assignments, files
+from packing import second_page, assignments, files
 from packing import course as packing_course
 from packing.archive import Entry
 from paths import ROOT
@@ -176,17 +176,17 @@ class Blocks(unittest.TestCase):
             "| b <!-- step 2 --> |\n")
 
     def test_only_the_blocks_of_unassigned_steps_move(self):
-        self.assertEqual(_second_page.split_declared(self.TEXT, ["2"]), (
+        self.assertEqual(second_page.split_declared(self.TEXT, ["2"]), (
             "## Reading\n\n1. Two\n   <!-- step 1 -->\n\n",
             "## Reading\n\n1. One\n   <!-- step 2 -->\n\n## Table\n\n"
             "| a |\n|---|\n| b <!-- step 2 --> |\n\n"))
-        self.assertEqual(_second_page.split_declared(self.TEXT, ["2a"]),
+        self.assertEqual(second_page.split_declared(self.TEXT, ["2a"]),
                          (self.TEXT, ""))
 
     def test_a_link_follows_its_heading(self):
         links = "[x](#a-b) [y](#c)"
         self.assertEqual(
-            _second_page.with_links(_second_page.Pages(
+            second_page.with_links(second_page.Pages(
                 f"## A b\n{links}", f"## C\n{links}")),
             ("## A b\n[x](#a-b) [y](unassigned.md#c)",
              "## C\n[x](README.md#a-b) [y](#c)"))

@@ -17,12 +17,12 @@ SLOW = 47
 BUGS, VARIANTS = (30, 6) if IS_FULL else (8, 1)
 # For each module of checks that the labs share: bugs that escape if it breaks.
 GUARDS = {
-    "_choices.py": ["timeout-not-remembered"],
-    "_durations.py": ["overdue-in-32-bits"],
-    "_handover.py": ["late-success-counted"],
-    "_harm.py": ["frozen-reads"],
-    "_load.py": ["own-sync-counts-only-when-idle"],
-    "_outages.py": ["proposal-stops-waiting", "pauses-after-full-disk"],
+    "choices.py": ["timeout-not-remembered"],
+    "durations.py": ["overdue-in-32-bits"],
+    "handover.py": ["late-success-counted"],
+    "harm.py": ["frozen-reads"],
+    "load.py": ["own-sync-counts-only-when-idle"],
+    "outages.py": ["proposal-stops-waiting", "pauses-after-full-disk"],
 }
 
 

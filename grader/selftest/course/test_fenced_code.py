@@ -13,12 +13,12 @@ import unittest
 
 from authoring import consistency, steps
 from conclave.bugs import demands
-from conclave.course import (_markdown, course_file, deadline_steps, discover,
+from conclave.course import (markdown, course_file, deadline_steps, discover,
                              hand_in_warnings, hints_format, tasks)
 from conclave.course.itinerary import Itinerary
 from conclave.hunting.part import only_parts
 from manual import assignments as manual
-from packing import _assigned_steps, _extra_work, _links, assignments, levels
+from packing import assigned_steps, extra_work, links, assignments, levels
 from packing.archive import Entry
 from paths import ROOT
 
@@ -101,19 +101,19 @@ class Readers(unittest.TestCase):
         itinerary = Itinerary(ROOT, plan, courses, True)
         graded = itinerary.graded["kv"]
         for read in (
-                lambda text: _assigned_steps.mark_assignment(
+                lambda text: assigned_steps.mark_assignment(
                     text, itinerary, "kv"),
                 lambda text: assignments.with_official_points(
                     text, course, graded),
                 lambda text: assignments.with_safety(text, graded),
-                lambda text: _extra_work.announce(text, itinerary, course),
+                lambda text: extra_work.announce(text, itinerary, course),
                 lambda text: levels._section(text, "## Common mistakes"),
-                lambda text: _links.step_addresses({"page": text}),
+                lambda text: links.step_addresses({"page": text}),
                 lambda text: manual.with_positions(LAB, text),
                 lambda text: manual.with_points_in_headings(LAB, text),
                 lambda text: only_parts(text, "B")):
             self.assert_ignores_code(read)
-        self.assert_ignores_code(lambda text: _assigned_steps.mark_answers(
+        self.assert_ignores_code(lambda text: assigned_steps.mark_answers(
             text, itinerary, "kv"), "answers.md")
 
     def test_answers(self):
@@ -123,7 +123,7 @@ class Readers(unittest.TestCase):
 
 class Fences(unittest.TestCase):
     def headings(self, text):
-        return re.findall(r"(?m)^ *## (\w)", _markdown.masked(text))
+        return re.findall(r"(?m)^ *## (\w)", markdown.masked(text))
 
     def test_where_a_block_starts_and_ends(self):
         for text in ("1. ```c\n   ## a\n   ```\n## b\n```\n",
@@ -138,4 +138,4 @@ class Fences(unittest.TestCase):
         parts = ["```", "~~~", "`", "\n", "\n", "\n", " ", "## a", "- ", "\r"]
         for _ in range(2000):
             text = "".join(rng.choices(parts, k=rng.randrange(30)))
-            self.assertEqual(_markdown.unmasked(_markdown.masked(text)), text)
+            self.assertEqual(markdown.unmasked(markdown.masked(text)), text)

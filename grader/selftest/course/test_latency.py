@@ -13,7 +13,7 @@ import graded
 from conclave.bugs import planted
 from conclave.command import names
 from conclave.course import discover
-from conclave.observed._measurement import PERCENTS, RECORDED
+from conclave.observed.measurement import PERCENTS, RECORDED
 from paths import ROOT
 from transcripts import assert_transcript
 

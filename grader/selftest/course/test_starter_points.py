@@ -20,7 +20,7 @@ from conclave.course import (chapters, course_file, deadline_steps, discover,
 from conclave.course.itinerary import Itinerary
 from conclave.course.spec import SIM
 from conclave.engine import workers
-from conclave.engine._build import build_trials, order_for
+from conclave.engine.build import build_trials, order_for
 from conclave.submissions.build import build_word
 from conclave.worlds import sim_process
 from full_run import IS_FULL

@@ -8,7 +8,7 @@ import sys
 import unittest
 
 from conclave.demo import lab as demos
-from conclave.demo._transit import Lives
+from conclave.demo.transit import Lives
 from conclave.demo.overview import NodeReport
 from conclave.observed.frames import Frame
 from conclave.picture.messages import Message

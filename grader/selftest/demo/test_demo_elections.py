@@ -9,7 +9,7 @@ import unittest
 from types import SimpleNamespace
 from unittest import mock
 
-from conclave.demo._safety import Safety
+from conclave.demo.safety import Safety
 from conclave.demo.lab import find
 from conclave.observed import acts
 from conclave.observed.frames import Method, encode_reply, encode_request

@@ -6,7 +6,7 @@ import tempfile
 import unittest
 
 from conclave.course.discover import load_all
-from conclave.demo import _origins
+from conclave.demo import origins
 from conclave.submissions.submission import BadSubmission, Submission
 from paths import ROOT
 
@@ -29,9 +29,9 @@ class Origins(unittest.TestCase):
     def mix(self, text, lab="persistence"):
         submission = Submission(self.root / "labs", ROOT,
                                 list(LABS.values()), [lab])
-        requested = _origins.parse(self.root, LABS[lab], LABS, text)
-        return _origins.choose(self.root, LABS[lab], LABS, submission,
-                               requested)
+        requested = origins.parse(self.root, LABS[lab], LABS, text)
+        return origins.choose(self.root, LABS[lab], LABS, submission,
+                              requested)
 
     def test_only_named_and_unstarted_labs_are_replaced(self):
         for text, given, hint in (

@@ -10,10 +10,10 @@ from types import SimpleNamespace
 from unittest import mock
 
 from conclave.common.resp import RespError
-from conclave.demo._safety import Safety
+from conclave.demo.safety import Safety
 from conclave.demo.client import Follower, Request
 from conclave.demo.lab import find
-from conclave.observed import _running, acts
+from conclave.observed import running, acts
 from conclave.observed.record import APPLY, START, Record
 from paths import ROOT
 
@@ -78,7 +78,7 @@ class RedLine(unittest.TestCase):
             "`grader/grade election persistence --submission /mine`",
         )
 
-    @mock.patch.multiple(_running, _NEAR=10, _MAX_FILE_BYTES=2_000)
+    @mock.patch.multiple(running, _NEAR=10, _MAX_FILE_BYTES=2_000)
     def test_a_lagging_node_is_compared_in_bounded_space(self):
         for term in 1, 2:
             self.start()

@@ -9,14 +9,14 @@ from dataclasses import replace
 from unittest import mock
 from xml.etree import ElementTree
 
-from conclave.demo._history import History
+from conclave.demo.history import History
 from conclave.demo.client import Request
 from conclave.demo.lab import LabDemo
 from conclave.demo.overview import Tag
 from conclave.demo.traffic import Traffic
 from conclave.observed.frames import Frame, method_name
-from conclave.picture import _space_time, picture
-from conclave.picture._space_time import MOST_EVENTS, Event, SpaceTime
+from conclave.picture import space_time, picture
+from conclave.picture.space_time import MOST_EVENTS, Event, SpaceTime
 from conclave.picture.shapes import Box
 from drawn_arrows import Drawn
 from random_views import tagged_view
@@ -51,12 +51,12 @@ class Layout(unittest.TestCase):
         rng = random.Random(1)
         for _ in range(40):
             events = random_events(rng)
-            columns = _space_time._columns(events)
+            columns = space_time._columns(events)
             placed = [event for event in events if event.fate != "lost"]
             for earlier, later in itertools.combinations(placed, 2):
                 gap = columns[later] - columns[earlier]
                 self.assertGreater(gap, 0)
-                widths = [_space_time._size(event).real * bool(event.node)
+                widths = [space_time._size(event).real * bool(event.node)
                           for event in (earlier, later)]
                 if earlier.node == later.node or None in (earlier.node,
                                                           later.node):
@@ -74,7 +74,7 @@ class Layout(unittest.TestCase):
 
     def test_a_pause_leaves_a_gap(self):
         def gap(time_us):
-            first, second = _space_time._columns([
+            first, second = space_time._columns([
                 Event(1, 0), Event(2, time_us)]).values()
             return second - first
 
@@ -83,14 +83,14 @@ class Layout(unittest.TestCase):
     def test_a_late_receipt_is_clear_of_all_earlier_boxes(self):
         send, wide = Event(1, 0), Event(2, 0, Tag("wide" * 9, "blue"))
         late = Event(3, 10**6, None, send)
-        columns = _space_time._columns([send, wide, late])
+        columns = space_time._columns([send, wide, late])
         self.assertGreater(columns[late],
-                           columns[wide] + _space_time._size(wide).real / 2)
+                           columns[wide] + space_time._size(wide).real / 2)
 
     def test_an_arrow_bends_only_around_a_box(self):
         end = 300 + 300j
-        self.assertEqual(_space_time._bend(end, ()), [end / 3, end * 2 / 3])
-        first, _ = _space_time._bend(end, (Box(end / 2, 40 + 40j),))
+        self.assertEqual(space_time._bend(end, ()), [end / 3, end * 2 / 3])
+        first, _ = space_time._bend(end, (Box(end / 2, 40 + 40j),))
         self.assertNotEqual(first, end / 3)
 
     def test_a_loss_a_crash_and_a_cut_are_drawn_and_spoken(self):
@@ -234,7 +234,7 @@ class FromTheRecord(unittest.TestCase):
         self.assertNotIn("2 crash", self.events())
         for self.now_ms in 50_000, 60_000:
             diagram = self.history.diagram(None, False)
-            lines = Drawn(_space_time.draw(diagram, {1: 90, 2: 240, 3: 390}))
+            lines = Drawn(space_time.draw(diagram, {1: 90, 2: 240, 3: 390}))
             self.assertEqual([lines.is_dashed(node) for node in (1, 2, 3)],
                              [False, True, False])
             self.history.clear()

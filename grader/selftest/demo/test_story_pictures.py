@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from unittest import mock
 
 from conclave.demo import screen
-from conclave.demo._step_messages import StepMessages
+from conclave.demo.step_messages import StepMessages
 from conclave.demo.client import Request
 from conclave.demo.conditions import State
 from conclave.demo.lab import LabDemo, Story, find
@@ -18,7 +18,7 @@ from conclave.demo.sight import Sight
 from conclave.demo.story import Player
 from conclave.demo.traffic import Traffic
 from conclave.demo.watch import Health, Watch
-from conclave.picture._space_time import SpaceTime
+from conclave.picture.space_time import SpaceTime
 from conclave.reports.lanes import Faults
 from paths import ROOT
 from random_views import tagged_view

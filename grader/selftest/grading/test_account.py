@@ -5,7 +5,7 @@ import pathlib
 import tempfile
 import unittest
 
-from conclave.submissions import _accounting, salvage, stage_files
+from conclave.submissions import accounting, salvage, stage_files
 
 LAB = "9-fake"
 SKELETON = "".join(f"int {name}(void)\n{{\n    /* Your code here. */\n}}\n"
@@ -36,7 +36,7 @@ class Remedies(unittest.TestCase):
         tried.learn(output.replace("@", str(mine)),
                     {(LAB, name) for name in failed}, {LAB: mine})
         taken = stage_files.take(mine, "lab", {"main.h": HEADER.encode()})
-        return _accounting.account(root, {LAB: taken}, {LAB: mine}, tried)
+        return accounting.account(root, {LAB: taken}, {LAB: mine}, tried)
 
     def remedies(self, *args):
         return [entry.remedy for entry in self.account(*args).needed]

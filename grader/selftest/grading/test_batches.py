@@ -7,8 +7,8 @@ import unittest
 from unittest import mock
 
 from conclave.engine import explore
-from conclave.learn._loops import Loops
-from conclave.worlds import _long_upcalls
+from conclave.learn.endless_loops import Loops
+from conclave.worlds import long_upcalls
 from store_client import wait_until
 
 # Like the simulator, it runs the nodes in a child. An endless loop ends only
@@ -57,9 +57,9 @@ class Batches(unittest.TestCase):
 
         with mock.patch.object(explore, "usable_cpus", lambda: 3), \
                 mock.patch.object(self.explorer, "_start", start), \
-                mock.patch.object(_long_upcalls, "notice_fd",
+                mock.patch.object(long_upcalls, "notice_fd",
                                   self.loops.write_fd), \
-                _long_upcalls.taking_turns(takes_turns):
+                long_upcalls.taking_turns(takes_turns):
             found = self.explorer.search()
         return found and found.seed
 

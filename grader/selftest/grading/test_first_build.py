@@ -9,7 +9,7 @@ import sys
 import tempfile
 import unittest
 
-from conclave.common._first_build import NOTICE
+from conclave.common.first_build import NOTICE
 from paths import ROOT
 
 SLOW = 8

@@ -9,8 +9,8 @@ import unittest
 from conclave.course import discover
 from conclave.course.discover import Course
 from conclave.course.results import ON_REFERENCE, OWN
-from conclave.engine import _plan, _stacks
-from conclave.engine._build import order_for
+from conclave.engine import lab_plan, stack_choice
+from conclave.engine.build import order_for
 from conclave.submissions.submission import Submission
 from paths import ROOT
 
@@ -48,8 +48,8 @@ class Stacks(unittest.TestCase):
     def test_the_choice_for_each_kind_of_earlier_labs(self):
         for states, stacks, note, lacks_own_run in CHOICES:
             with self.subTest(states):
-                choice = _stacks.choose([
-                    _stacks.EarlierLab(folder, *STATES[state])
+                choice = stack_choice.choose([
+                    stack_choice.EarlierLab(folder, *STATES[state])
                     for folder, state in zip("ab", states.split())])
                 self.assertEqual((choice.stacks, choice.lacks_own_run),
                                  (stacks, lacks_own_run))
@@ -71,7 +71,7 @@ class Plans(unittest.TestCase):
             order = dataclasses.replace(
                 order_for(ROOT, labs, Course(labs[0], ()), top, **changes),
                 courses=courses, asked=())
-            return _plan.plan(order, Submission(top, ROOT, labs, ()))
+            return lab_plan.plan(order, Submission(top, ROOT, labs, ()))
 
     def test_skeletons_run_one_test_and_build_one_node(self):
         plans = self.plans(solved=())

@@ -18,7 +18,7 @@ from unittest import mock
 
 import layouts
 from conclave.course import discover, results
-from conclave.course._file_account import Use
+from conclave.course.file_account import Use
 from conclave.course.spec import SIM
 from conclave.playground.runner import Runner
 from conclave.scenarios.scenario import Scenario

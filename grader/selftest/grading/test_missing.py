@@ -17,7 +17,7 @@ from conclave.common import c_source
 from conclave.course import discover, kit, results
 from conclave.common import c_source
 from conclave.course.spec import REAL, SIM
-from conclave.submissions import _accounting, missing, salvage, stage_files
+from conclave.submissions import accounting, missing, salvage, stage_files
 from conclave.submissions.build import Builder
 from conclave.submissions.submission import Submission
 
@@ -62,7 +62,7 @@ class Sentences(unittest.TestCase):
         loose = self.mine.rename(self.root / "loose")
         tried.learn(f"{loose}/other.c:3:1: error: expected ';'\n",
                     {("9-fake", "other.c")}, {"9-fake": loose})
-        account = _accounting.account(
+        account = accounting.account(
             self.root, {"9-fake": stage_files.take(loose, "labs/9-fake", {})},
             {"9-fake": loose}, tried)
         self.assertEqual(account.notes(), [

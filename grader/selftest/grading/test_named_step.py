@@ -12,7 +12,7 @@ from conclave import learn_worker
 from conclave.course import tasks
 from conclave.course.results import (ON_REFERENCE, OWN, Grade, LabResult, Run,
                                      TestResult)
-from conclave.reports import _lead, _place, telling
+from conclave.reports import failure_lead, locating, telling
 from conclave.reports.explanation import Workspace
 from conclave.reports.report import Report
 from paths import ROOT
@@ -65,7 +65,8 @@ class LastLines(unittest.TestCase):
         self.assert_leads(lab_of(result("wins_once")), "count-votes",
                           "This test belongs to {}")
         lab = lab_of(result("adopts_term"), result("wins_once"))
-        self.assertIn("belongs", _lead.of(lab, lab.counted.tests[1]).reason)
+        self.assertIn("belongs",
+                      failure_lead.of(lab, lab.counted.tests[1]).reason)
 
     def test_a_test_that_needs_later_steps_leads_to_its_subject(self):
         self.assert_leads(
@@ -224,7 +225,7 @@ class Learn(unittest.TestCase):
 
 class Feedback(unittest.TestCase):
     def view(self, lab):
-        lab.next_step = _place.for_feedback(lab)
+        lab.next_step = locating.for_feedback(lab)
         return shown.look(json.loads(json.dumps(
             Grade([lab], 1, "labs").as_json())))
 
@@ -239,7 +240,7 @@ class Feedback(unittest.TestCase):
 
     def test_hidden_tests_do_not_change_it(self):
         for public in (), (result("wins_once"),):
-            found = [_place.for_feedback(lab_of(
+            found = [locating.for_feedback(lab_of(
                 result("secret", status, hidden=True, step="1"), *public))
                 for status in ("passed", "failed")]
             self.assertEqual(found[0], found[1])
@@ -257,7 +258,7 @@ class Feedback(unittest.TestCase):
             self.assertIn("election/count-votes is the first",
                           text.render(self.view(lab)))
             lab.runs[1].compile_errors = ["an error in this lab"]
-            self.assertEqual(_place.for_feedback(lab), {})
+            self.assertEqual(locating.for_feedback(lab), {})
 
     def test_only_a_failure_of_this_labs_code_names_a_step(self):
         on_both, uncompiled = (lab_of(result("wins_once")) for _ in range(2))

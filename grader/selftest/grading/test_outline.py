@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from conclave import Method, encode_reply, encode_request
-from conclave.engine import _outline
+from conclave.engine import outline
 from conclave.observed.frames import Frame
 from paths import ROOT
 
@@ -54,7 +54,7 @@ class Outline(unittest.TestCase):
 
 class Elections(unittest.TestCase):
     def lines(self, *frames):
-        return [text for _, text in _outline._elections(frames)]
+        return [text for _, text in outline._elections(frames)]
 
     def request(self, method, time_us):
         return Frame("REQUEST", method, 1, encode_request(method, term=1),

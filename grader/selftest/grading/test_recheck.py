@@ -9,12 +9,12 @@ from dataclasses import replace
 from unittest import mock
 
 from conclave.bugs import planted
-from conclave.command._ordering import remembers_failures
+from conclave.command.ordering import remembers_failures
 from conclave.common.failure import FAILED, GRADER_ERROR, PASSED
 from conclave.course import discover, kit
 from conclave.course.results import OWN
-from conclave.engine import _failure_memory, _recheck, explore, reuse
-from conclave.engine._failure_memory import Remembered
+from conclave.engine import failure_memory, recheck, explore, reuse
+from conclave.engine.failure_memory import Remembered
 from conclave.engine.single import SingleTest
 from conclave.engine.trial import Trial, blank
 from conclave.reports import explanation
@@ -62,7 +62,7 @@ class Seeds(WithMemory):
             result.seeds = self.ran[-1] - run.seed + 1
             return result
 
-        return _recheck.run(trial, run_once)
+        return recheck.run(trial, run_once)
 
     def test_a_failed_seed_passes_only_with_all_usual_seeds(self):
         rng = random.Random(1)
@@ -109,7 +109,7 @@ class Seeds(WithMemory):
             self.assertTrue(self.grade(trial, {4}).passed)
             self.assertEqual(len(self.ran), 1)
         self.assertFalse(self.grade(replay, {4}, GRADER_ERROR).counts)
-        self.assertEqual(len(_failure_memory.load(replay)), 1)
+        self.assertEqual(len(failure_memory.load(replay)), 1)
 
     def test_a_crash_point_that_no_longer_exists_runs_its_scenario(self):
         spec = replace(self.spec, plan="election-crashes")
@@ -125,38 +125,38 @@ class Memory(WithMemory):
 
     def test_a_damaged_file_is_dropped(self):
         trial, rng = self.trial(), random.Random(1)
-        _failure_memory.save(trial, self.FAILURES)
-        self.assertEqual(_failure_memory.load(trial), self.FAILURES)
+        failure_memory.save(trial, self.FAILURES)
+        self.assertEqual(failure_memory.load(trial), self.FAILURES)
         whole = trial.memory.read_bytes()
         for at in range(len(whole)):
             changed = bytes([whole[at] ^ rng.randint(1, 255)])
             for content in whole[:at], whole[:at] + changed + whole[at + 1:]:
                 trial.memory.write_bytes(content)
-                self.assertEqual(_failure_memory.load(trial), [])
+                self.assertEqual(failure_memory.load(trial), [])
                 self.assertFalse(trial.memory.exists())
 
     def test_another_kit_or_form_of_the_test_drops_it(self):
         trial = self.trial()
-        _failure_memory.save(trial, self.FAILURES)
-        self.assertTrue(_failure_memory.load(replace(trial, replaced=("a",))))
+        failure_memory.save(trial, self.FAILURES)
+        self.assertTrue(failure_memory.load(replace(trial, replaced=("a",))))
         with mock.patch.object(kit, "number", lambda _: "9.9"):
-            self.assertEqual(_failure_memory.load(trial), [])
-        _failure_memory.save(trial, self.FAILURES)
-        self.assertEqual(_failure_memory.load(
+            self.assertEqual(failure_memory.load(trial), [])
+        failure_memory.save(trial, self.FAILURES)
+        self.assertEqual(failure_memory.load(
             replace(trial, spec=replace(self.spec, plan="log"))), [])
 
     def test_the_highest_seeds_are_kept(self):
-        _failure_memory.save(self.trial(), [
+        failure_memory.save(self.trial(), [
             self.FAILURES[0]._replace(seed=seed) for seed in range(100)])
         self.assertEqual([failure.seed for failure
-                          in _failure_memory.load(self.trial())],
+                          in failure_memory.load(self.trial())],
                          list(range(99, 67, -1)))
 
     def test_a_failure_outweighs_a_cached_pass(self):
         cache, trial = mock.Mock(), self.trial()
         cache.read.return_value = blank(trial).as_data(), b""
         self.assertTrue(reuse.Reuse.find(cache, trial).reused)
-        _failure_memory.save(trial, self.FAILURES)
+        failure_memory.save(trial, self.FAILURES)
         self.assertIsNone(reuse.Reuse.find(cache, trial))
 
     def test_official_grades_and_their_replays_have_no_memory(self):
@@ -169,7 +169,7 @@ class Memory(WithMemory):
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "needs solution/")
-@mock.patch.object(_recheck, "TIMINGS", 40)
+@mock.patch.object(recheck, "TIMINGS", 40)
 class Timings(WithMemory):
     def failed_trial(self, bug):
         """The replay of a seeded bug's first failing seed."""
@@ -181,7 +181,7 @@ class Timings(WithMemory):
             replace(self.spec, seeds=20), labs, self.directory,
             Report(io.StringIO()), stack="reference",
             memory=self.directory / "memory").trial
-        failure = _recheck.run(replace(trial, seeds=20), explore.run)
+        failure = recheck.run(replace(trial, seeds=20), explore.run)
         self.assertFalse(failure.passed)
         return trial.with_seed(failure.seed), failure
 
@@ -195,16 +195,16 @@ class Timings(WithMemory):
         for bug in "votes-twice", "leader-keeps-role":
             trial, first = self.failed_trial(bug)
             remembered = trial.memory.read_bytes()
-            result = _recheck.run(trial, lucky)
+            result = recheck.run(trial, lucky)
             self.assertEqual(trial.memory.read_bytes(), remembered)
             self.assertEqual((result.status, result.seed),
                              (FAILED, first.seed))
             self.assertIn("another timing", explanation.notes_of(result)[0])
-            self.assertEqual(_recheck.run(trial, lucky).verdict,
+            self.assertEqual(recheck.run(trial, lucky).verdict,
                              result.verdict)
             replay = trial.replay_of(result)  # as in the debuggers
             self.assertTrue(replay.find(trial.binary).wrong)
-            result = _recheck.run(replace(trial, binary=fixed), explore.run)
+            result = recheck.run(replace(trial, binary=fixed), explore.run)
             self.assertTrue(result.passed, result.observed)
             self.assertIn("other timings", result.evidence.recheck)
 
@@ -212,9 +212,9 @@ class Timings(WithMemory):
         simulator, node = reference()
         trial = self.trial(binary=node, proxy=simulator,
                            spec=replace(self.spec, seeds=2), seeds=2)
-        _failure_memory.save(trial, [Remembered(
+        failure_memory.save(trial, [Remembered(
             1, "vote-once", 40_000_000, "0 start *\n", "0 start 1\n")])
-        result = _recheck.run(trial, explore.run)
+        result = recheck.run(trial, explore.run)
         self.assertIn("Now 44 runs passed", result.evidence.recheck)
 
 

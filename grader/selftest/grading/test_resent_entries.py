@@ -5,9 +5,9 @@ import unittest
 
 from conclave import Method, encode_reply, encode_request
 from conclave.common.layout import Member
-from conclave.observed import _lost_entries
-from conclave.observed._lost_entries import Fate
-from conclave.observed._promised_entries import Promises
+from conclave.observed import lost_entries
+from conclave.observed.lost_entries import Fate
+from conclave.observed.promised_entries import Promises
 from conclave.observed.disk_events import DiskHistory
 from conclave.observed.failed_run import FailedRun
 from conclave.observed.record import Record
@@ -61,7 +61,7 @@ def run_of(calls, disk_lines):
 
 
 def fate(calls, disk_lines):
-    return _lost_entries.find(run_of(calls, disk_lines), "", 1, ()).fate()
+    return lost_entries.find(run_of(calls, disk_lines), "", 1, ()).fate()
 
 
 class ResentEntries(unittest.TestCase):

@@ -19,7 +19,7 @@ from classroom.grading import cache, retries
 from classroom.results import compare, store
 from conclave.course import scoring
 from conclave.course.results import LabResult, Run
-from conclave.engine import _second_run, workers
+from conclave.engine import second_run, workers
 from conclave.engine.runner import Runner, Timings
 from conclave.engine.trial import blank
 from paths import ROOT
@@ -46,14 +46,14 @@ def grade(failing, skippable):
             mock.patch.object(workers, "_run", act):
         Runner(trials, 1, Timings(pathlib.Path(directory, "timings")),
                lambda _, result: ended.append(result), lambda *_: None,
-               standby=_second_run.on_standby(trials, skippable)).run()
+               standby=second_run.on_standby(trials, skippable)).run()
     labs = [LabResult(lab, lab, {}, [
         Run(stack, [result for result in ended if result.stack == stack
                     and result.name.startswith(lab)]) for stack in STACKS])
             for lab in LABS]
     for lab in labs:
         if lab.name in skippable:
-            _second_run.drop_if_skipped(lab)
+            second_run.drop_if_skipped(lab)
     return [lab.as_json() for lab in labs], ended
 
 
@@ -86,7 +86,7 @@ class Generated(unittest.TestCase):
 
     def test_a_first_run_that_did_not_build_holds_nothing_back(self):
         only = [dataclasses.replace(trial("a"), stack=scoring.ON_REFERENCE)]
-        self.assertEqual(_second_run.on_standby(only, ["fake"]), [])
+        self.assertEqual(second_run.on_standby(only, ["fake"]), [])
 
     def test_the_public_view_does_not_say_that_hidden_tests_passed(self):
         labs, _ = grade(set(), LABS)

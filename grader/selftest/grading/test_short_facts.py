@@ -6,11 +6,11 @@ import re
 import unittest
 from unittest import mock
 
-from conclave.common import _difference
+from conclave.common import difference
 from conclave.common.defects import Defect
 from conclave.common.failure import Failure
 from conclave.common.resp import RespError
-from conclave.diagnosis import _own_warnings
+from conclave.diagnosis import own_warnings
 from conclave.language import log
 from conclave.language.story import Story
 from conclave.observed import exchanges, waits
@@ -87,7 +87,7 @@ class Differences(unittest.TestCase):
             same = rng.randint(24, len(wanted) - 1)
             found = wanted[:same] + b"X" * rng.choice(
                 [0, 1, 500, len(wanted) - same])
-            text = _difference.difference([1, wanted], [1, found])
+            text = difference.difference([1, wanted], [1, found])
             self.assertIn("item 2 ", text)
             numbers = set(map(int, re.findall(r" (\d+)\b", text)))
             self.assertEqual(numbers, {2, len(wanted), len(found), same})
@@ -95,8 +95,8 @@ class Differences(unittest.TestCase):
                                       (found, wanted)):
                 self.assertTrue(
                     value.startswith(ast.literal_eval(literal), same))
-            self.assertEqual(_difference.difference(wanted, wanted), "")
-        self.assertEqual(_difference.difference(b"old", b"new"), "")
+            self.assertEqual(difference.difference(wanted, wanted), "")
+        self.assertEqual(difference.difference(b"old", b"new"), "")
 
     def test_a_cut_command_has_both_lengths(self):
         proposal = log.Proposal(b"x" * 900, 1, "OK", index=3, term=1)
@@ -127,7 +127,7 @@ class RawTexts(unittest.TestCase):
             self.assertIs(sim_end.NodeEnd.CRASHED.defect(how), defect)
 
     def test_warnings_name_only_files_that_the_student_has(self):
-        self.assertEqual(_own_warnings.in_output(GCC, "build/release"), [
+        self.assertEqual(own_warnings.in_output(GCC, "build/release"), [
             ["labs/3-r/a.c:11:4: warning: storing the address of 'w'",
              *GCC.splitlines()[5:7]],
             GCC.splitlines()[7:9],

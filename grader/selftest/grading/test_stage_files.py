@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 from basics import sources
-from conclave.submissions import _definitions, _header_edits, stage_files
+from conclave.submissions import c_definitions, header_edits, stage_files
 
 HEADERS = {"rpc.h": b"the kit's"}
 
@@ -124,7 +124,7 @@ class Definitions(unittest.TestCase):
                 ("int f(void) { int x; } struct s x;", "extern struct s x;"),
                 ("struct s { int a; } x = {1};", ""),
                 ("enum { A, B } x;", "")):
-            found = _definitions.in_source(f"#define A\n{code}\n".encode())
+            found = c_definitions.in_source(f"#define A\n{code}\n".encode())
             self.assertEqual(found["x"][:4], (2, False, False, declaration))
 
     def test_declarations_are_not_definitions(self):
@@ -132,16 +132,16 @@ class Definitions(unittest.TestCase):
                      "struct x;", "struct x { int a; };", "int f(int x);",
                      "struct s { int x; };", "/* int x; */", "enum { x };",
                      "#if 0\nint x;\n#endif"):
-            self.assertNotIn("x", _definitions.in_source(code.encode()), code)
+            self.assertNotIn("x", c_definitions.in_source(code.encode()), code)
 
     def test_any_text_is_accepted(self):
         words = ("int x struct extern static ( ) { } [ ] ; , = * \" /* #if "
                  "#endif").split() + ["\n"]
         for seed in range(500):
             text = " ".join(random.Random(seed).choices(words, k=30)).encode()
-            for found in _definitions.in_source(text).values():
+            for found in c_definitions.in_source(text).values():
                 self.assertLessEqual(found.line, 1 + text.count(b"\n"))
-            edit = _header_edits.compare(b"struct s {\n};\n", text)
+            edit = header_edits.compare(b"struct s {\n};\n", text)
             self.assertTrue(edit.remedy, text)
 
 
@@ -155,7 +155,7 @@ class HeaderEdits(unittest.TestCase):
                 ("int f", "int g(void);\n\nint h(void);\nint f",
                  "^Move what you added at lines 5-7 ", "h"),
                 ("MAX 4", "MAX 8", "^Adapt .* at line 1\\.$", "MAX")):
-            edit = _header_edits.compare(
+            edit = header_edits.compare(
                 self.HEADER.encode(), self.HEADER.replace(old, new).encode())
             self.assertRegex(edit.remedy, remedy)
             self.assertIn(name, edit.names)

@@ -16,7 +16,7 @@ from browser import Browser
 from conclave.reports import timeline
 from conclave.stepping import dwarf, instrument, opening
 from conclave.stepping import page as stepping
-from conclave.stepping._store import StoreHistory
+from conclave.stepping.store import StoreHistory
 from conclave.submissions.build import build_word
 from paths import ROOT
 from recorded import TEST, line_of

@@ -17,7 +17,7 @@ from unittest import mock
 from conclave.common import browser
 from conclave.demo.web import Web
 from conclave.learn import programs
-from conclave.learn._page_server import address_of
+from conclave.learn.page_server import address_of
 from conclave.reports import explanation
 from paths import ROOT
 

@@ -12,7 +12,7 @@ from unittest import mock
 
 from conclave.command import watch
 from conclave.course import tasks
-from conclave.learn import _saves
+from conclave.learn import saves
 from conclave.learn.route import Step
 
 SLOW = 1
@@ -84,11 +84,11 @@ class Polling(Folder):
             select=self.select)
         for module, name, value in (
                 (watch, "_state_of", costly_state_of), (watch, "time", clock),
-                (_saves, "time", clock), (_saves, "select", selects)):
+                (saves, "time", clock), (saves, "select", selects)):
             patch = mock.patch.object(module, name, value)
             patch.start()
             self.addCleanup(patch.stop)
-        self.saves = _saves.Saves(self.labs)
+        self.saves = saves.Saves(self.labs)
 
     def sleep(self, seconds):
         self.now_s += seconds

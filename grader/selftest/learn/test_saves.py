@@ -10,7 +10,7 @@ import unittest
 from unittest import mock
 
 from conclave import cli
-from conclave.learn import _loops, _preload, check, scheduler
+from conclave.learn import endless_loops, preload, check, scheduler
 from conclave.learn.session import EXPLAIN, Job
 from conclave.processes import reaper
 from learner import IDLE, Screen, Workspace
@@ -49,13 +49,14 @@ def is_gone(pid):
 
 class Notices(unittest.TestCase):
     def test_a_notice_lasts_until_it_is_withdrawn(self):
-        loops, pid = _loops.Loops(), os.getpid()
+        loops, pid = endless_loops.Loops(), os.getpid()
         self.addCleanup(os.close, loops.read_fd)
         self.addCleanup(os.close, loops.write_fd)
         for text, loop in (
                 (f"x\n\n{pid} 2\n{pid} 2 g node.so\n", None),
-                (f"{pid} 2  a node.so\n", _loops.Loop(2, "")),
-                (f"{pid + 1}\n", _loops.Loop(2, "")), (f"{pid}\n", None)):
+                (f"{pid} 2  a node.so\n", endless_loops.Loop(2, "")),
+                (f"{pid + 1}\n", endless_loops.Loop(2, "")),
+                (f"{pid}\n", None)):
             os.write(loops.write_fd, text.encode())
             loops.read()
             self.assertEqual(loops.current(), loop, text)
@@ -63,15 +64,15 @@ class Notices(unittest.TestCase):
 
 class Spares(unittest.TestCase):
     def test_a_worker_whose_lab_did_not_load_starts_again(self):
-        preloaded = _preload.Preloaded(cli.ROOT)
-        with mock.patch.object(_preload.discover, "stages_of",
+        preloaded = preload.Preloaded(cli.ROOT)
+        with mock.patch.object(preload.discover, "stages_of",
                                side_effect=EOFError), \
-                mock.patch.object(_preload.gc, "freeze"):
+                mock.patch.object(preload.gc, "freeze"):
             preloaded.load(LAB)
-        with mock.patch.object(_preload, "_PACKAGES", ()), \
-                mock.patch.object(_preload.inputs, "is_current"):
+        with mock.patch.object(preload, "_PACKAGES", ()), \
+                mock.patch.object(preload.inputs, "is_current"):
             self.assertTrue(preloaded.is_outdated())
-            self.assertFalse(_preload.Preloaded(cli.ROOT).is_outdated())
+            self.assertFalse(preload.Preloaded(cli.ROOT).is_outdated())
 
     def test_an_editor_that_saves_twice_finds_two_loaded_workers(self):
         made = []

@@ -13,11 +13,11 @@ from unittest import mock
 from conclave.common.failure import FAILED
 from conclave.course import results
 from conclave.engine import diagnose
-from conclave.learn import _fitting, earlier_labs, notices
+from conclave.learn import fitting, earlier_labs, notices
 from conclave.learn.check import Outcome
 from conclave.learn.interactive import Interactive
 from conclave.learn_worker import JsonReport
-from conclave.reports import _short_report
+from conclave.reports import short_report
 from conclave.reports.explanation import Workspace
 from conclave.reports.report import Report
 from task_cuts import reference_tasks
@@ -73,10 +73,10 @@ class Fitting(unittest.TestCase):
         rng = random.Random(1)
         for _ in range(150):
             test = random_failure(rng)
-            parts = _short_report.parts_of(test, Workspace())
+            parts = short_report.parts_of(test, Workspace())
             width, height = rng.randint(40, 200), rng.randint(1, 60)
-            verdict = _fitting.fit(parts, width, 0)
-            lines = _fitting.fit(parts, width, height)
+            verdict = fitting.fit(parts, width, 0)
+            lines = fitting.fit(parts, width, height)
             self.assertEqual(shown(verdict), ["expected", "actual"])
             self.assertEqual(shown(lines)[:2], shown(verdict))
             self.assertLessEqual(len(lines), max(height, len(verdict)))
@@ -96,7 +96,7 @@ class Fitting(unittest.TestCase):
             story=[f"{at}. step" for at in range(1, 30)], own_log=["mine"],
             fault_steps=["2. step"], suspects=["a.c:1  f"], state=["table"],
             short={"waits": ["f waits"], "suspects": ["f (a.c:1)"]})
-        lines = _fitting.fit(_short_report.parts_of(test, Workspace()), 80, 8)
+        lines = fitting.fit(short_report.parts_of(test, Workspace()), 80, 8)
         self.assertEqual([line.text for line in lines], [
             "  suspects  f (a.c:1)",
             "  waits     f waits",
@@ -111,14 +111,14 @@ class Fitting(unittest.TestCase):
         test = results.TestResult(
             "a/b", "", "A", "peer", "own", 1, 1, "", observed="see frame 2",
             messages=["old [frames 1, 2]", "new [frame 3]"])
-        lines = _fitting.fit(_short_report.parts_of(test, Workspace()), 80, 2)
+        lines = fitting.fit(short_report.parts_of(test, Workspace()), 80, 2)
         self.assertEqual(lines[-1].text, "  messages  old [frames 1, 2]")
 
     def test_a_wide_table_takes_the_margin_rather_than_wrap(self):
         table = ["node" + " " * 60 + "log", "1" + " " * 63 + "empty"]
-        parts = [_short_report.Part("state", "\n".join(table))]
+        parts = [short_report.Part("state", "\n".join(table))]
         self.assertEqual(
-            [line.text.strip() for line in _fitting.fit(parts, 75, 9)],
+            [line.text.strip() for line in fitting.fit(parts, 75, 9)],
             ["state", *table])
 
 

@@ -9,7 +9,7 @@ import re
 from unittest import mock
 
 from conclave.course import tasks
-from conclave.learn import _keys, _window, choices, markdown, screen
+from conclave.learn import keys, window, choices, markdown, screen
 from conclave.learn.check import Outcome
 from conclave.learn.model_page import ModelPage
 from paths import ROOT
@@ -50,9 +50,10 @@ class Typing(WithScreen):
         return self.text()
 
     def test_the_task_stays_where_it_was_read(self):
-        for size, keys in (((89, 13), ["down"] * 6), ((74, 24), ["down"] * 2),
-                           ((56, 39), "hh")):
-            self.begin(size, keys)
+        for size, pressed in (((89, 13), ["down"] * 6),
+                              ((74, 24), ["down"] * 2),
+                              ((56, 39), "hh")):
+            self.begin(size, pressed)
             task = self.text().rpartition("\n--")[0].rstrip()
             for code, outcome, status in (
                     (SMALL, BROKEN, ERROR), (LARGE, failure(), "Not yet"),
@@ -204,8 +205,8 @@ class Pages(WithScreen):
         self.open(self.start())
         self.screen._keys._announce = mock.Mock()
         for is_offered in False, True:
-            with mock.patch.object(_keys, "ModelPage") as page, \
-                    mock.patch.object(_keys.model_page, "is_offered",
+            with mock.patch.object(keys, "ModelPage") as page, \
+                    mock.patch.object(keys.model_page, "is_offered",
                                       return_value=is_offered):
                 self.screen._keys.press("m")
             self.assertEqual(self.screen._view.page is page(), is_offered)
@@ -252,10 +253,10 @@ class Panel(WithScreen):
                                                 ("Grade", "Learn")):
             (self.top / ".vscode/tasks.json").write_text(f'"{label}"')
             with mock.patch.dict(os.environ, TERM_PROGRAM=program):
-                tip = _window.pane_tip(self.top)
+                tip = window.pane_tip(self.top)
             self.assertEqual(bool(tip), program == "vscode")
             self.assertEqual("Learn" in tip, program + label == "vscodeLearn")
-        with mock.patch.object(_window, "pane_tip", return_value=tip):
+        with mock.patch.object(window, "pane_tip", return_value=tip):
             self.open(self.start())
         self.assertNotIn(tip, self.text())
         self.size = 89, 13

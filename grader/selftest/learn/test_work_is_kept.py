@@ -16,7 +16,7 @@ import time
 import unittest
 
 import tiny_workspace
-from basics._step_names import shown
+from basics.step_names import shown
 from conclave.learn import changes_page
 from full_run import IS_FULL
 from tiny_workspace import LABS, STEPS, SUPPLIED, starting_files

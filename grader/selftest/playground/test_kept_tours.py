@@ -8,7 +8,7 @@ from unittest import mock
 from conclave.course import inputs
 from conclave.playground import tours
 from manual import __main__ as make_docs
-from packing import _tour_pages
+from packing import tour_pages
 
 PICTURE = "grader/conclave/picture/picture.py"
 
@@ -20,7 +20,7 @@ class KeptTours(unittest.TestCase):
         self.addCleanup(mock.patch.stopall)
         self.top = pathlib.Path(directory.name)
         mock.patch.dict("os.environ", BUILD="build").start()
-        mock.patch.object(_tour_pages, "ROOT", self.top).start()
+        mock.patch.object(tour_pages, "ROOT", self.top).start()
         mock.patch.object(make_docs.blocks, "ROOT", self.top).start()
         self.edit(PICTURE)
 
@@ -34,9 +34,9 @@ class KeptTours(unittest.TestCase):
         def page(name, has_lab):
             return f"{name} {has_lab} {(self.top / PICTURE).read_text()}"
 
-        with mock.patch.object(_tour_pages, "draw", wraps=page) as draw, \
+        with mock.patch.object(tour_pages, "draw", wraps=page) as draw, \
                 mock.patch.object(inputs, "STARTED_NS", started_ns):
-            pages = _tour_pages.pages(absent)
+            pages = tour_pages.pages(absent)
         self.assertEqual(pages["docs/tours/gossip.html"].content.decode(),
                          page("gossip", not absent))
         return draw.call_count

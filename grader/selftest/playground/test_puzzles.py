@@ -14,7 +14,7 @@ from dataclasses import replace
 from conclave.bugs import planted
 from conclave.course import discover, raft_rules, tasks
 from conclave.playground import puzzles
-from conclave.playground._cited_label import cited_label
+from conclave.playground.cited_label import cited_label
 from conclave.playground.recorder import Outcome
 from conclave.playground.runner import Runner
 from conclave.playground.session import Session

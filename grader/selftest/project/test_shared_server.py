@@ -14,7 +14,7 @@ from unittest import mock
 
 from classroom.grading import crew, grading, one
 from classroom.results import store
-from conclave.command import _settings, options, watch
+from conclave.command import grade_settings, options, watch
 from conclave.common import cpus, ports, surroundings
 from conclave.demo.cluster import Folder
 from conclave.submissions.build import Builder
@@ -142,7 +142,8 @@ class Classmates(OnServer):
                 (["--jobs=8"], 2, None, 4)):
             with mock.patch.multiple(cpus, _room=lambda: room,
                                      _tests_at_once=tests, _max_workers=3):
-                _settings.resolve(options.parse(args), _settings.Code(ROOT))
+                grade_settings.resolve(options.parse(args),
+                                       grade_settings.Code(ROOT))
                 self.assertEqual(cpus._workers(128), expected, (args, room))
         self.assertGreater(options.parse([]).jobs, 0)  # Scripts may read it.
         with mock.patch.multiple(cpus, _room=lambda: 400, _max_workers=None):

@@ -12,10 +12,10 @@ from unittest import mock
 
 import doc_pages
 from authoring import consistency
-from basics import _access_notes
+from basics import access_notes
 from conclave.course import course_file, discover
 from packing import __main__ as packing
-from packing import _links, files, site_pages
+from packing import links, files, site_pages
 from packing.archive import Entry, write_folder
 from packing.tracked import Trouble
 from paths import ROOT
@@ -78,7 +78,7 @@ class MitOrder(unittest.TestCase):
         for text in ("~~~c\nrun[i](tests);\n~~~", "    ops[i](arg);",
                      "<pre>f[i](x)</pre>", "$f[x](y)$", f"f[0]({'x' * 300})"):
             packed = {page: Entry(text.encode())}
-            _links.fit(ROOT, packed, ())
+            links.fit(ROOT, packed, ())
             self.assertEqual(packed[page].content.decode(), text)
 
     def test_an_instructors_own_commands_are_packed_unchanged(self):
@@ -88,7 +88,7 @@ class MitOrder(unittest.TestCase):
         for page in ("labs/5-kv/README.md", "docs/student.md",
                      "docs/checking.md", "docs/running.md"):
             packed = {page: Entry(text)}
-            _links.fit(ROOT, packed, ())
+            links.fit(ROOT, packed, ())
             self.assertEqual(packed[page].content, text)
 
     def test_no_command_of_the_manual_needs_the_solution(self):
@@ -136,7 +136,7 @@ class MitOrder(unittest.TestCase):
         self.assertRegex(output, r"Warning: \S+Answers.pdf was not packed")
 
     def test_an_autograder_names_its_points_and_keeps_its_file_name(self):
-        with mock.patch.object(_access_notes, "notes", lambda *paths, secret: [
+        with mock.patch.object(access_notes, "notes", lambda *paths, secret: [
                 f"Readers of {path}" for path in paths]):
             output = self.make("gradescope", "--no-check", "--labs", "16", "2")
         self.assertRegex(output, r"Readers of .*-gradescope-.*\.zip")

@@ -14,7 +14,7 @@ import time
 import unittest
 from unittest import mock
 
-from basics import _access_notes, _denied, _privacy, _staff
+from basics import access_notes, denied, privacy, staff_accounts
 from conclave.course.course_file import CourseFile
 from packing import __main__ as packing
 from packing import archive
@@ -41,7 +41,7 @@ class Modes(InOpenDirectory):
                                     (0o2750, 0o600)):
             self.top.chmod(directory)
             path = self.top / oct(directory) / "marks.csv"
-            with _privacy.private():
+            with privacy.private():
                 archive.replace(path, b"")
             self.assertEqual(path.stat().st_mode & 0o777, expected, path)
         self.assertEqual(os.umask(0o022), 0o022)
@@ -53,7 +53,7 @@ class Modes(InOpenDirectory):
         (staff / "inner").mkdir()
         (staff / "inner").chmod(0o2775)
         program = {"run": archive.Entry(b"", True)}
-        with _privacy.private():
+        with privacy.private():
             for directory in staff, staff / "inner", self.top:
                 archive.replace(directory / "new/text", b"")
                 archive.write_folder(program, directory / "package")
@@ -69,7 +69,7 @@ class Modes(InOpenDirectory):
         (self.top / "class.json").touch()
         for mode, expected in (0o755, 0o644), (0o1777, 0o600):
             self.top.chmod(mode)
-            with _privacy.private():
+            with privacy.private():
                 archive.replace(self.top / oct(mode), b"")
             self.assertEqual((self.top / oct(mode)).stat().st_mode & 0o777,
                              expected)
@@ -84,13 +84,13 @@ class Modes(InOpenDirectory):
             path.parent.mkdir()
             path.parent.chmod(inner)
             self.top.chmod(mode)
-            with _privacy.private(path), \
-                    mock.patch.object(_staff.Staff, "includes",
+            with privacy.private(path), \
+                    mock.patch.object(staff_accounts.Staff, "includes",
                                       lambda *_: False):
-                notes = "".join(_access_notes.notes(path))
+                notes = "".join(access_notes.notes(path))
                 archive.replace(path, b"")
                 self.assertNotIn("no access",
-                                 "".join(_access_notes.notes(path)))
+                                 "".join(access_notes.notes(path)))
             self.assertEqual(f"will get no access to {path}. List colleagues"
                              in notes, is_named, (mode, inner))
 
@@ -101,7 +101,7 @@ class Modes(InOpenDirectory):
         self.top.chmod(0o2750)
         subprocess.check_call(
             ["setfacl", "-m", f"u:{COLLEAGUE}:rwx", self.top])
-        with _privacy.private():
+        with privacy.private():
             archive.replace(self.top / "inner/file", b"")
         self.assertEqual((self.top / "inner/file").stat().st_mode & 0o777,
                          0o600)
@@ -112,10 +112,10 @@ class Modes(InOpenDirectory):
             ["setfacl", "-m", f"d:u:{COLLEAGUE}:rwx", self.top])
         path = self.top / "term.csv"
         for mode, count in (0o660, 1), (0o600, 0):
-            with _privacy.private():
+            with privacy.private():
                 archive.replace(path, b"")
             self.assertEqual(path.stat().st_mode & 0o777, mode)
-            self.assertEqual(len(_access_notes.notes(path)), count)
+            self.assertEqual(len(access_notes.notes(path)), count)
             path.chmod(0o600)
 
     def test_the_rule_applies_neither_to_packages_nor_through_links(self):
@@ -124,14 +124,14 @@ class Modes(InOpenDirectory):
         archive.replace(outside / "file", b"")
         tree.mkdir()
         (tree / "link").symlink_to(outside)
-        with _privacy.private():
-            _privacy.grant(tree, self.top / "place")
+        with privacy.private():
+            privacy.grant(tree, self.top / "place")
         self.assertEqual(tree.stat().st_mode & 0o777, 0o770)
         self.assertEqual((outside / "file").stat().st_mode & 0o777, 0o644)
 
     def test_an_unreadable_secret_is_not_called_missing(self):
         plan = CourseFile(secret=self.top / "closed/secret")
-        with mock.patch.object(_denied, "unreadable", return_value="why"):
+        with mock.patch.object(denied, "unreadable", return_value="why"):
             self.assertEqual(packing._privacy_advice(plan)[-1], "note: why")
 
     def test_an_instructor_is_advised_before_students_start(self):
@@ -191,10 +191,10 @@ class Modes(InOpenDirectory):
                                   modes):
                 path.chmod(mode)
             accounts = {os.geteuid(), STUDENT if group == "users" else 0}
-            with mock.patch.object(_staff, "_accounts_in",
+            with mock.patch.object(staff_accounts, "_accounts_in",
                                    lambda _: accounts), \
                     mock.patch("grp.getgrgid", return_value=[group]):
-                notes = _access_notes.notes(
+                notes = access_notes.notes(
                     results, None, self.top / "missing")
             self.assertEqual(
                 [(note.partition(" can read")[0], note.split()[-1])

@@ -11,7 +11,7 @@ import tempfile
 import time
 import unittest
 
-from conclave.processes import (_cpu_time, process, reaper, safe_file, sandbox,
+from conclave.processes import (cpu_time, process, reaper, safe_file, sandbox,
                                 sandbox_ports, sandbox_probe)
 from conclave.processes.sandbox import NODE, SIM, TOOL, Sandbox
 from conclave.submissions import build
@@ -207,7 +207,7 @@ class Levels(unittest.TestCase):
 
     def test_the_cpu_time_of_a_program_is_counted_however_it_ends(self):
         def exits(level):
-            with _cpu_time.counted(level) as info_fd:
+            with cpu_time.counted(level) as info_fd:
                 subprocess.run(level.wrap([PYTHON, "-S", "-c", WORK], TOOL, info_fd=info_fd),
                                pass_fds=[info_fd] if info_fd else [], check=True,
                                stdout=subprocess.DEVNULL)
@@ -218,7 +218,7 @@ class Levels(unittest.TestCase):
             with subprocess.Popen(level.wrap([*parent, *WORK_AND_STAY], SIM),
                                   stdout=subprocess.PIPE) as child:
                 self.assertEqual(child.stdout.readline(), b"ready\n")
-                _cpu_time.kill(child, level)
+                cpu_time.kill(child, level)
 
         async def kill_node(level):
             info = process.Info() if level.is_monitored else None

@@ -15,8 +15,8 @@ import unittest
 from unittest import mock
 
 from adapters import convert
-from basics import _access_notes, _acl, _privacy, _staff, atomic
-from basics._acl import GROUP, USER
+from basics import access_notes, posix_acl, privacy, staff_accounts, atomic
+from basics.posix_acl import GROUP, USER
 from conclave import cli
 from conclave.command.options import parse
 from conclave.course import course_file, syllabus
@@ -53,7 +53,7 @@ class Key(unittest.TestCase):
         self.top.chmod(0o755)
         self.course = self.top / "course.ini"
         self.declare("tas")
-        self.addCleanup(_staff._accounts_in.cache_clear)
+        self.addCleanup(staff_accounts._accounts_in.cache_clear)
         for patch in (
                 mock.patch.multiple(pwd, getpwnam=by(ACCOUNTS, 0),
                                     getpwuid=by(ACCOUNTS, 2),
@@ -71,7 +71,7 @@ class Key(unittest.TestCase):
         return course_file.read(self.course, ROOT)
 
     def staff(self, names):
-        return _staff.resolve(self.declare(names).staff, self.course)
+        return staff_accounts.resolve(self.declare(names).staff, self.course)
 
     def access(self, path):
         return path.stat().st_mode & 0o7777, path.stat().st_gid
@@ -89,8 +89,8 @@ class Key(unittest.TestCase):
             (USER, ANN)])
         self.assertEqual(staff.unknown, ["nobody", "a\0b", "99999999999"])
         for member in *staff.members, (GROUP, USERS):
-            self.assertEqual(self.staff(_staff.spelling(member)).members,
-                             [member])
+            name = staff_accounts.spelling(member)
+            self.assertEqual(self.staff(name).members, [member])
 
     def test_the_course_files_owner_is_staff(self):
         os.chown(self.course, ANN, ANN)
@@ -102,9 +102,9 @@ class Key(unittest.TestCase):
         secret.touch(0o640)
         for owner, count in (ANN, 0), (CS, 1):
             os.chown(secret, owner, owner)
-            self.assertEqual(len(_access_notes.notes(secret)), count)
-            name = _staff.name_of((USER, owner))
-            notes = _access_notes.about_staff(self.staff(name), self.top)
+            self.assertEqual(len(access_notes.notes(secret)), count)
+            name = staff_accounts.name_of((USER, owner))
+            notes = access_notes.about_staff(self.staff(name), self.top)
             self.assertEqual([note.split()[-1] for note in notes],
                              ["@cs"] * count)
 
@@ -115,17 +115,17 @@ class Key(unittest.TestCase):
                                     ("ann bob", USERS, 1),
                                     ("tas sam", USERS, 0)):
             os.chown(secret, 0, group)
-            with _privacy.private(staff=self.staff(names)):
-                self.assertEqual(len(_access_notes.notes(secret)), count,
+            with privacy.private(staff=self.staff(names)):
+                self.assertEqual(len(access_notes.notes(secret)), count,
                                  names)
 
     def test_a_command_offers_the_key_once(self):
         os.chown(self.top, ANN, STAFF)
         self.top.chmod(0o2770)
-        with _privacy.private(self.top / "new"):
-            note, = _access_notes.notes(self.top / "new", self.course)
-            with _privacy.private():
-                self.assertEqual(_access_notes.notes(self.course), [])
+        with privacy.private(self.top / "new"):
+            note, = access_notes.notes(self.top / "new", self.course)
+            with privacy.private():
+                self.assertEqual(access_notes.notes(self.course), [])
         self.assertRegex(note, "the group tas can read .*: staff = tas$")
 
     def test_an_empty_directorys_future_readers_are_named(self):
@@ -133,16 +133,16 @@ class Key(unittest.TestCase):
         results.mkdir()
         os.chown(results, ANN, USERS)
         results.chmod(0o2770)
-        with _privacy.private(results):
-            note, = _access_notes.notes(results)
+        with privacy.private(results):
+            note, = access_notes.notes(results)
         self.assertIn(f"the group all users can read {results}.", note)
 
     def test_a_new_file_in_open_results_gets_the_alarm_for_those(self):
         (self.top / "students").mkdir()
         (self.top / "class.json").touch()
         (self.top / "class.json").chmod(0o644)
-        with _privacy.private(self.top / "new"):
-            note, = _access_notes.output_notes(self.top / "new", self.course)
+        with privacy.private(self.top / "new"):
+            note, = access_notes.output_notes(self.top / "new", self.course)
         self.assertTrue(note.endswith(f"Run: chmod o-rwx {self.top}"), note)
 
     def test_without_acls_logins_get_access_only_through_their_group(self):
@@ -154,8 +154,8 @@ class Key(unittest.TestCase):
             path = self.top / f"{names} {group}"
             with mock.patch.multiple(os, getxattr=unsupported,
                                      setxattr=unsupported), \
-                    _privacy.private(path, staff=self.staff(names)):
-                self.assertEqual(len(_access_notes.notes(path)), notes, path)
+                    privacy.private(path, staff=self.staff(names)):
+                self.assertEqual(len(access_notes.notes(path)), notes, path)
                 atomic.replace_file(path, "")
             self.assertEqual(self.access(path),
                              (mode, STAFF if mode & 0o60 else 0))
@@ -166,12 +166,12 @@ class Key(unittest.TestCase):
         for end in ends:
             self.addCleanup(os.close, end)
         pipe = pathlib.Path(f"/dev/fd/{ends[1]}")
-        with _privacy.private(pipe, staff=self.staff("ann bob")):
-            self.assertEqual(_access_notes.output_notes(pipe), [])
+        with privacy.private(pipe, staff=self.staff("ann bob")):
+            self.assertEqual(access_notes.output_notes(pipe), [])
 
     def test_root_gives_nothing_to_a_directorys_unlisted_owner(self):
         os.chown(self.top, SAM, USERS)
-        with _privacy.private(self.top / "new", staff=self.staff("tas")):
+        with privacy.private(self.top / "new", staff=self.staff("tas")):
             atomic.replace_file(self.top / "new", "")
             atomic.replace_file(self.top / "no output", "")
         self.assertEqual((self.top / "new").stat().st_uid, 0)
@@ -180,15 +180,15 @@ class Key(unittest.TestCase):
     @unittest.skipUnless(shutil.which("setfacl"), "needs setfacl")
     def test_a_default_acl_never_opens_a_file_before_the_rule_applies(self):
         subprocess.check_call(["setfacl", "-m", f"d:u:{SAM}:rx", self.top])
-        with _privacy.private(), mock.patch.object(_privacy, "grant"):
+        with privacy.private(), mock.patch.object(privacy, "grant"):
             atomic.replace_file(self.top / "a", "")
-            _privacy.open_file(self.top / "b", "x").close()
-            _privacy.mkdir(self.top / "c")
+            privacy.open_file(self.top / "b", "x").close()
+            privacy.mkdir(self.top / "c")
             archive.write_folder({}, self.top / "d")
         for name in "abcd":
             self.assertEqual((self.top / name).stat().st_mode & 0o077, 0, name)
-        with _privacy.private(self.top / "new"):
-            note, = _access_notes.notes(self.top / "new")
+        with privacy.private(self.top / "new"):
+            note, = access_notes.notes(self.top / "new")
         self.assertRegex(note, "the account sam will get no access .* `staff`")
 
     def test_the_key_is_in_no_package_and_no_digest(self):
@@ -229,4 +229,4 @@ class Key(unittest.TestCase):
         archive._write_autograder({}, package, True, False, self.staff("tas"))
         for path in result, text, package:
             self.assertEqual(self.access(path), (0o660, STAFF), path)
-            self.assertFalse(_acl.has_names(_acl.read(path)))
+            self.assertFalse(posix_acl.has_names(posix_acl.read(path)))

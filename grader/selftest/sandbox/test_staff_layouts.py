@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
-from basics import _access_notes, _privacy, _staff, atomic
+from basics import access_notes, privacy, staff_accounts, atomic
 from staff_server import (ASSISTANT, CLASS, EVERYONE, INSTRUCTOR, STAFF,
                           STUDENT, as_user, list_groups, make_directory, tree)
 
@@ -70,14 +70,14 @@ class Layouts(unittest.TestCase):
     def write(self, rng, directory, names=()):
         """Returns the notes that came first, and all that was written."""
         results, secret = directory / "new/results", directory / "secret"
-        staff = _staff.resolve(names, self.course)
+        staff = staff_accounts.resolve(names, self.course)
 
         def command():
-            with _privacy.private(results, secret, staff=staff):
-                notes = _access_notes.notes(results, secret=secret)
-                with _privacy.open_file(secret, "x") as file:
+            with privacy.private(results, secret, staff=staff):
+                notes = access_notes.notes(results, secret=secret)
+                with privacy.open_file(secret, "x") as file:
                     file.write("secret")
-                _privacy.mkdir(results / "students")
+                privacy.mkdir(results / "students")
                 for name in "class.json", "students/ann/result.json":
                     atomic.replace_files({results / name: b"grades"})
             return notes
@@ -120,11 +120,12 @@ class Layouts(unittest.TestCase):
                 path.touch()
                 os.chown(path, INSTRUCTOR, rng.choice([STAFF, CLASS]))
                 path.chmod(rng.choice([0o600, 0o640, 0o660, 0o644]))
-            staff = _staff.resolve(rng.choice(DECLARATIONS), self.course)
+            staff = staff_accounts.resolve(rng.choice(DECLARATIONS),
+                                           self.course)
 
             def notes():
-                with _privacy.private(results, staff=staff):
-                    return _access_notes.notes(results, secret=secret)
+                with privacy.private(results, staff=staff):
+                    return access_notes.notes(results, secret=secret)
 
             alarms = as_user(INSTRUCTOR, notes)
             for path in allowed(STUDENT, files, os.R_OK):

@@ -4,7 +4,7 @@ import random
 
 from sim_world import Base
 
-from conclave.observed._disk_search import DiskSearch, Wanted, can_search
+from conclave.observed.disk_search import DiskSearch, Wanted, can_search
 from conclave.observed.disk_events import DiskHistory
 from conclave.observed.record import Record
 

@@ -18,7 +18,7 @@ from unittest import mock
 from conclave.common.failure import GraderError
 from conclave.course import discover
 from conclave.engine import workers
-from conclave.engine._build import build_trials, order_for
+from conclave.engine.build import build_trials, order_for
 from conclave.hunting import pack
 from conclave.submissions import architecture, reference
 from conclave.submissions.build import CHECKER, build_word

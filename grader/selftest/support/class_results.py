@@ -15,7 +15,7 @@ from unittest import mock
 from classroom import cli
 from classroom.marks import deadlines, marks
 from classroom.reports import closing, standing
-from classroom.results import _meta, store
+from classroom.results import meta_keys, store
 
 
 def one_test(name, score, most, status=None, **more):
@@ -62,7 +62,7 @@ class Results(unittest.TestCase):
 
     def _mark_all(self, rows, *policy, mark_all=marks.mark_all):
         for row in rows:
-            self.assertEqual(set(row.meta) - set(_meta.KEYS), set(), "keys missing in _meta.py")
+            self.assertEqual(set(row.meta) - set(meta_keys.KEYS), set(), "keys missing in meta_keys.py")
         return mark_all(rows, *policy)
 
     def tearDown(self):

@@ -7,7 +7,7 @@ import pathlib
 import shutil
 from unittest import mock
 
-from basics import _step_names
+from basics import step_names
 from class_results import Results, one_lab, one_test
 from classroom import cli
 from classroom.grading import cache, grading
@@ -33,7 +33,7 @@ class InstantClass(Results):
                 # Costs of each command that no class affects.
                 (cli, "parser", functools.cache(cli.parser)),
                 (grading, "stages", functools.cache(grading.stages)),
-                (_step_names, "shown", functools.cache(_step_names.shown)),
+                (step_names, "shown", functools.cache(step_names.shown)),
                 (kit, "version", lambda _: "1.6"),
                 (lab_doubts, "before_grading", lambda *_: []),
                 (similarity, "find", lambda *_: [])):

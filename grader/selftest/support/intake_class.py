@@ -8,7 +8,7 @@ from unittest import mock
 
 from class_results import one_lab, one_test
 from classroom.grading import grading, one
-from classroom.intake import (_brightspace_names, _canvas_names, classroom50,
+from classroom.intake import (brightspace_names, canvas_names, classroom50,
                               lab_of_file, platforms)
 from classroom.results import store
 from instant_class import InstantClass
@@ -56,8 +56,8 @@ class IntakeClass(InstantClass):
     def do(self, line, status=0):
         """Runs a command as in a new process."""
         for function in (*vars(platforms).values(), classroom50.students,
-                         _brightspace_names._hints,
-                         _canvas_names._usual_upload):
+                         brightspace_names._hints,
+                         canvas_names._usual_upload):
             getattr(function, "cache_clear", int)()
         return self.command(*line.split(), status=status)
 

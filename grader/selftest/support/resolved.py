@@ -4,13 +4,13 @@ import io
 from unittest import mock
 
 from conclave import cli, external
-from conclave.command import _settings, options
+from conclave.command import grade_settings, options
 from conclave.reports.report import Report
 
 
 def settings_of(*args):
     parsed = options.parse([str(arg) for arg in args])
-    return _settings.resolve(parsed, _settings.open_code(parsed))
+    return grade_settings.resolve(parsed, grade_settings.open_code(parsed))
 
 
 def order_of(*args):

@@ -3,7 +3,7 @@
 import pathlib
 import secrets
 
-from basics import _privacy
+from basics import privacy
 from packing.archive import Entry, tar_gz_bytes, zip_bytes
 from paths import ROOT
 
@@ -42,8 +42,8 @@ def _work(name: str) -> Entry:
 
 
 def write(top: pathlib.Path) -> None:
-    with _privacy.private():  # This may be the first command to create build/.
-        _privacy.mkdir(top)
+    with privacy.private():  # This may be the first command to create build/.
+        privacy.mkdir(top)
     (top / "submissions.zip").write_bytes(zip_bytes({
         "alderada_101_9001_submission.tar.gz": _work("ada"),
         "birchboris_LATE_102_9002_submission.tar.gz": _work("boris"),

@@ -12,7 +12,7 @@ import zipfile
 from typing import NamedTuple
 from unittest import mock
 
-from basics import _staff
+from basics import staff_accounts
 from intake_class import IntakeClass
 from paths import ROOT
 
@@ -53,7 +53,7 @@ def groups_of(user):
 
 def list_groups(test):
     """The accounts exist only as ids, so the system lists no groups."""
-    patch = mock.patch.object(_staff, "_groups_of", groups_of)
+    patch = mock.patch.object(staff_accounts, "_groups_of", groups_of)
     patch.start()
     test.addCleanup(patch.stop)
 

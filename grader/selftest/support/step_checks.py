@@ -17,7 +17,7 @@ from unittest import mock
 
 from authoring.c_edits import BadEdit, Files, words
 from conclave import cli
-from conclave.command import _ordering
+from conclave.command import ordering
 from conclave.common.failure import NOT_BUILT
 from conclave.course import discover, tasks
 from conclave.course.results import Grade
@@ -54,7 +54,7 @@ def _grade(courses: List[discover.Course], args: Sequence[str],
     report = _Silent(io.StringIO())
     # One directory holds unrelated versions of the code, so it gets no memory.
     with mock.patch.object(discover, "load_all", lambda *_: courses), \
-            mock.patch.object(_ordering, "remembers_failures",
+            mock.patch.object(ordering, "remembers_failures",
                               lambda _: False):
         cli.main(args, report)
     assert report.grade is not None and not report.grade.interrupted

@@ -33,7 +33,7 @@ from typing import Iterator, List, Optional, Sequence
 
 import step_mutants
 import unsafe_bugs
-from authoring import _model_failures
+from authoring import model_failures
 from authoring.c_edits import BadEdit
 from conclave.bugs import planted
 from conclave.command import names
@@ -246,7 +246,7 @@ class Commands:
         courses = discover.load_all(ROOT / "labs", [self._cuts.tasks[0].lab])
         only = self._options.only.split(",") if self._options.only else ()
         always = [step.label for step in self._steps if self._options.steps]
-        _say(f"Wrote {_model_failures.update(ROOT, courses, only, always)}")
+        _say(f"Wrote {model_failures.update(ROOT, courses, only, always)}")
         return []
 
 

@@ -28,7 +28,7 @@ from conclave.course.discover import Course, test_id
 from conclave.course.results import OWN, TestResult
 from conclave.course.spec import SIM, Test
 from conclave.engine import workers
-from conclave.engine._build import Build
+from conclave.engine.build import Build
 from conclave.engine.trial import Trial, blank
 from conclave.reports.report import Report
 from paths import ROOT

@@ -3,7 +3,7 @@
  * waiting, long before report.h ends it. Nothing here changes the simulated run.
  *
  * CONCLAVE_LOOP_FD names a non-blocking pipe to `make learn`, which all
- * simulators of a check share (learn/_loops.py). Each notice is one line:
+ * simulators of a check share (learn/endless_loops.py). Each notice is one line:
  *
  *     PID NODE OFFSET,OFFSET,... NODE.so   a call stack, innermost first
  *     PID                                  the upcall has returned after all

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from conclave import Cluster
-from conclave.common._difference import difference
+from conclave.common.difference import difference
 
 from .messages import Service
 from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin, begin_all,

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any, Dict, List, Tuple
 
-from conclave.common._difference import difference
-from conclave.language._choices import CALL_ERRORS, any_bytes
-from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
-from conclave.language._outages import BUDGET_MS, wait_out
+from conclave.common.difference import difference
+from conclave.language.choices import CALL_ERRORS, any_bytes
+from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language.outages import BUDGET_MS, wait_out
 from conclave.observed.frames import OUTCOMES
 from .messages import Service
 from .retry import if_reused, operation

@@ -8,7 +8,7 @@ from typing import (Any, Awaitable, Callable, Dict, Iterator, List, Optional,
                     Sequence)
 
 from conclave import Failure, Frame, RespError, test
-from conclave.common._difference import difference
+from conclave.common.difference import difference
 from conclave.common.resp import encode_command
 from conclave.language.client import describe
 from conclave.language.peer import NoFrame

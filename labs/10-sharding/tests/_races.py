@@ -10,7 +10,7 @@ from typing import Any, List, NamedTuple, Optional, Sequence, Tuple
 
 from conclave import Cluster
 from conclave.common.resp import encode_command
-from conclave.language import _harm
+from conclave.language import harm
 from conclave.language.client import describe
 from conclave.observed.key_history import subject_of
 
@@ -105,7 +105,7 @@ async def _check_write(c: Cluster, write: _Write, reply: Any,
     with c.story.quiet():
         value, left_ms = await ask_together(
             c, 2, [("GET", write.key), ("PTTL", write.key)])
-    c.check(_harm.is_value(value) and _harm.is_value(left_ms), node=2,
+    c.check(harm.is_value(value) and harm.is_value(left_ms), node=2,
             expected=f"group 2 serves {write.key} after the Install",
             observed=f"GET and PTTL returned {value!r} and {left_ms!r}")
     found = _State(value, left_ms > 0)

@@ -6,8 +6,8 @@ import asyncio
 from typing import Any, Callable, List, Sequence
 
 from conclave import Cluster, test
-from conclave.language import _harm
-from conclave.language._durations import check_prompt
+from conclave.language import harm
+from conclave.language.durations import check_prompt
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
@@ -168,7 +168,7 @@ async def each_keeps_its_ttl(c: Cluster) -> None:
                 expected=f"{key} has " + (f"a TTL of nearly {life_ms} ms"
                                           if life_ms else "no TTL (-1)"),
                 observed=f"PTTL returned {left_ms}", node=2,
-                violates=_harm.if_value(left_ms))
+                violates=harm.if_value(left_ms))
 
 
 @_step("6", "B", "Repeated and late steps do no harm", seeds=3,

@@ -11,7 +11,7 @@ import itertools
 from typing import Any
 
 from conclave import Clients, test
-from conclave.language._outages import Speed
+from conclave.language.outages import Speed
 
 from .rules import _is_lost, never_came, steps
 from .words import (ALONE, MOVES, SHARDS, all_have_left, key_in, map_of,

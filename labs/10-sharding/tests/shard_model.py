@@ -6,7 +6,7 @@ from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
 
 from conclave import Cluster, RespError
 from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language import _harm
+from conclave.language import harm
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import READS, SESSIONS_MAX, Model
 
@@ -130,7 +130,7 @@ class Keys:
             f"{why or 'a key keeps its time to live'}", hint=hint or
             "Each key has its own TTL, or none. The remaining time in "
             "milliseconds can need 64 bits.",
-            violates=_harm.if_value(left_ms))
+            violates=harm.if_value(left_ms))
 
     def why(self, key: str) -> Tuple[str, Optional[str]]:
         """Why a key is what it is; and a hint, if any."""
@@ -209,6 +209,6 @@ class Sessions(Keys):
             rule=SERVED,
             hint="Use a new version as the session's number, so that the "
                  "number is never reused.",
-            violates=_harm.if_value(session))
+            violates=harm.if_value(session))
         self.given.append(session)
         self.store.begin(session)

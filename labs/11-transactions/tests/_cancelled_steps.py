@@ -6,7 +6,7 @@ import asyncio
 from typing import List
 
 from conclave import Cluster
-from conclave.language._durations import check_prompt
+from conclave.language.durations import check_prompt
 from conclave_lab_10_sharding.words import ask, key_in, says, word_of
 
 from ._coordinator_steps import DEAD

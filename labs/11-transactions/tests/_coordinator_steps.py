@@ -6,8 +6,8 @@ import asyncio
 from typing import Any, List, Optional
 
 from conclave import Cluster
-from conclave.language import _harm
-from conclave.language._durations import check_prompt
+from conclave.language import harm
+from conclave.language.durations import check_prompt
 from conclave_lab_10_sharding.words import ask, key_in, says, word_of
 
 from . import rules
@@ -41,7 +41,7 @@ async def one_shard(c: Cluster) -> None:
     await c.sleep(1000)
     c.check(not task.done(), observed="it has returned",
             expected="EXEC waits, because its End has not reached the shard",
-            violates=_harm.if_answered(task))
+            violates=harm.if_answered(task))
     await c.heal()
     await becomes(c, task, [1, 2], c.spec.rule)
     await gets(c, asked(c, 1, "MGET", *keys), "a read of the keys",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from conclave import Cluster
-from conclave.language import _harm
+from conclave.language import harm
 from conclave_lab_10_sharding.words import key_in, move, says
 
 from .words import SHARD, _blocked, abort, asked, gets, votes_yes
@@ -26,7 +26,7 @@ async def check_any_key_is_locked(c: Cluster) -> None:
                        "a read of a long key that is not locked", None)
             read = _blocked(c, 1, "GET", key)
             await c.sleep(200)
-            c.check(not read.done(), violates=_harm.if_answered(read),
+            c.check(not read.done(), violates=harm.if_answered(read),
                     expected=f"a read of {name} waits for its lock",
                     observed="it returned before the transaction ended")
             await abort(c, _SHARD, counter)

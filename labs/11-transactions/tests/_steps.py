@@ -7,8 +7,8 @@ import struct
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from conclave import Cluster, test
-from conclave.language import _harm
-from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language import harm
+from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave_lab_10_sharding.cluster import CALM
 from conclave_lab_10_sharding.words import HOUR_MS, ask, _harm_of, key_in, says
 
@@ -38,7 +38,7 @@ async def _replies(c: Cluster, wanted: List[Any], counter: int,
     c.check(reply == wanted, observed=f"it returned {vote_text(reply)}",
             expected=f"the Prepare of transaction {counter} returns Yes with "
             f"the replies {wanted!r}",
-            violates=_harm.if_wrong(wanted, reply))
+            violates=harm.if_wrong(wanted, reply))
 
 
 @check("1", "A Yes carries the replies, and its transaction can commit")
@@ -107,7 +107,7 @@ async def abort_restores(c: Cluster) -> None:
                     f"in at most {ttl_ms - 2000} ms, and not much earlier"
                     if ttl_ms else "never (-1)"),
                 observed=f"PTTL returned {left_ms}",
-                violates=_harm.if_value(left_ms))
+                violates=harm.if_value(left_ms))
     await says(c, 1, b"OK", "SET", key_in(4), "y")
     version = (await ask(c, 1, "GETM", key_in(4)))[1]
     c.check(version > highest, observed=f"it got version {version}",
@@ -190,7 +190,7 @@ async def refusal_alone(c: Cluster) -> None:
             expected="the vote is VOTE_REFUSED, followed by INCR's reply, "
             "whose kind is KV_NOT_A_NUMBER",
             observed=f"the Prepare returned {vote_text(reply)}",
-            violates=_harm.if_value(reply))
+            violates=harm.if_value(reply))
     await gets(c, asked(c, 1, "MGET", first, last), "a read of the other keys",
                [None, None], c.spec.rule)
 
@@ -297,7 +297,7 @@ async def repeated_steps(c: Cluster) -> None:
             c.check(reply == [value], observed=vote_text(reply),
                     expected=f"each copy of the Prepare returns Yes with "
                     f"{value}",
-                    violates=_harm.if_wrong([value], reply))
+                    violates=harm.if_wrong([value], reply))
         await commit(c, 3, counter, writer=writer)
         for wish in ("ABORT", "COMMIT", "ABORT"):
             await end(c, 3, counter, wish, "COMMITTED", writer=writer)

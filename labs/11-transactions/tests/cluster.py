@@ -10,7 +10,7 @@ import asyncio
 from typing import Any, Callable, List
 
 from conclave import RespError, exploration, test
-from conclave.language import _harm
+from conclave.language import harm
 from conclave_lab_10_sharding.cluster import CALM, THREE
 from conclave_lab_10_sharding.words import (ALONE, ask, key_in, move, says,
                                             word_of)
@@ -146,4 +146,4 @@ async def redis_words(c):
     await tells(3, "DEL", *keys, "none")
     reply = await ask(c, 5, "MGET", *keys)
     c.check(reply == [None] * 3, expected="all three keys are deleted",
-            observed=repr(reply), violates=_harm.if_value(reply))
+            observed=repr(reply), violates=harm.if_value(reply))

@@ -6,7 +6,7 @@ import asyncio
 from typing import Any, List, Optional, Sequence, Set, Tuple
 
 from conclave import Failure, RespError
-from conclave.language import _harm
+from conclave.language import harm
 from conclave.language.calls import result_text
 from conclave.language.client import describe
 from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
@@ -72,7 +72,7 @@ async def votes(c: Any, wanted: str, shard: int, counter: int,
             expected=f"shard {shard} answers the Prepare of transaction {counter} with "
             + (result_text(("TXN", "PREPARE"), RespError(wanted)) or f"VOTE_{wanted}"),
             observed=f"it returned {vote_text(reply)}",
-            violates=_harm.if_value(reply))
+            violates=harm.if_value(reply))
 
 
 async def end(c: Any, shard: int, counter: int, wish: str, became: str,
@@ -82,7 +82,7 @@ async def end(c: Any, shard: int, counter: int, wish: str, became: str,
     c.check(reply == became.encode(), rule=SHARD,
             expected=f"an End that asks for '{wish}' returns '{became}'",
             observed=f"shard {shard} returned {reply!r}",
-            violates=_harm.if_value(reply))
+            violates=harm.if_value(reply))
 
 
 async def commit(c: Any, shard: int, counter: int, node: int = 1,
@@ -104,7 +104,7 @@ def _if_committed(reply: Any) -> str:
 def _harm_of_exec(wanted: Any, reply: Any) -> str:
     """The same for an EXEC or a single command that must return `wanted`."""
     is_refused = reply is None and isinstance(wanted, list)
-    return "" if is_refused or wanted == GONE else _harm.if_wrong(wanted, reply)
+    return "" if is_refused or wanted == GONE else harm.if_wrong(wanted, reply)
 
 
 def asked(c: Any, node: int, *words: Any) -> "asyncio.Task[Any]":

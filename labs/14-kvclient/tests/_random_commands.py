@@ -6,8 +6,8 @@ import random
 from typing import Iterator, List, Sequence, Tuple
 
 from conclave import Cluster, test
-from conclave.common._difference import difference
-from conclave.language._choices import any_bytes, sizes_up_to
+from conclave.common.difference import difference
+from conclave.language.choices import any_bytes, sizes_up_to
 from conclave_lab_5_kv.messages import Command
 
 from ._clerks import App, Clerk, clerks

@@ -12,9 +12,9 @@ from __future__ import annotations
 from typing import (Callable, Dict, Iterator, List, Mapping, Optional,
                     Sequence, Set, Tuple)
 
-from conclave.demo._transit import Transit
+from conclave.demo.transit import Transit
 from conclave.demo.overview import Tag
-from conclave.picture._space_time import Event
+from conclave.picture.space_time import Event
 from conclave.picture.messages import Message
 
 from ._marks import Mark

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from conclave import Cluster, Method
 from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
 
 from ._steps import _NO_NODE, _STEADY, _assume, _candidate, _check_state
 from .causes import HINT

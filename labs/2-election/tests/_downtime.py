@@ -11,8 +11,8 @@ import re
 from typing import Dict, List, Optional, Sequence, Tuple
 
 from conclave import Cluster, Failure, Method, test
-from conclave.observed._measurement import (PERCENTS, Curve, Measurement,
-                                            percentiles, recorded)
+from conclave.observed.measurement import (PERCENTS, Curve, Measurement,
+                                           percentiles, recorded)
 
 _OLD_LEADER = 5
 _TRIALS = 180

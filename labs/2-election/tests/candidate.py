@@ -6,7 +6,7 @@ import asyncio
 from typing import Any, Dict, Sequence, Set
 
 from conclave import Cluster, Failure, Frame, Method
-from conclave.language._outages import OUTAGE_MS, STALLED_SYNC_US
+from conclave.language.outages import OUTAGE_MS, STALLED_SYNC_US
 
 from .causes import test
 from .voter import _or_refusal

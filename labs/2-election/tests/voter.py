@@ -6,7 +6,7 @@ import asyncio
 from typing import Any, Awaitable, Dict, Optional, Sequence, Tuple
 
 from conclave import Cluster, Method
-from conclave.language._outages import BUDGET_MS, check_stalled_disk
+from conclave.language.outages import BUDGET_MS, check_stalled_disk
 from conclave.language.seat import ErrorReply
 
 from ._recovery import LEFT_BEHIND, success_or_exit

@@ -10,7 +10,7 @@ import functools
 from typing import Any
 
 from conclave import Cluster, Follower, follow, leads, test
-from conclave.language._durations import check_prompt
+from conclave.language.durations import check_prompt
 
 from .commit import disk_has
 from .machine import (_overtake_proposals, _until_proposals_return, ask,

@@ -11,7 +11,7 @@ import functools
 from typing import Sequence
 
 from conclave import Cluster, Follower, Frame, follow, leads
-from conclave.language._handover import hand_back
+from conclave.language.handover import hand_back
 
 from ._incidental import _supply_no_op
 from ._retries import _give

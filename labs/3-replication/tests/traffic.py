@@ -10,9 +10,9 @@ import asyncio
 from typing import Any, List
 
 from conclave import Cluster, Follower, follow
-from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
-from conclave.language._load import check_ends_under_load
-from conclave.language._outages import Speed
+from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language.load import check_ends_under_load
+from conclave.language.outages import Speed
 
 from .causes import test
 from .words import (LEADERS, READS, SLOW, guesses, others, sent_entries,

@@ -6,8 +6,8 @@ import asyncio
 import itertools
 
 from conclave import Cluster
-from conclave.language._durations import (WIDTH_HINT, long_durations_ms,
-                                          suspend)
+from conclave.language.durations import (WIDTH_HINT, long_durations_ms,
+                                         suspend)
 
 from ._snapshot_checks import _apply, _follower_test
 from ._transfer_checks import _test

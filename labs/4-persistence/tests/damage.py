@@ -12,7 +12,7 @@ import re
 from typing import Any, Dict, Iterator, List, Sequence, Tuple
 
 from conclave import Region, changed, start_crashing, test
-from conclave.language._outages import Speed
+from conclave.language.outages import Speed
 
 from .seat import sit, sit_again, sit_or_refused
 from .words import (ALONE, CALM, DAMAGE, DISK, DURABLE, FULL, SOON_S,

@@ -7,7 +7,7 @@ import asyncio
 from typing import Any, Dict, List, Optional
 
 from conclave import RESTORE, SNAPSHOT, Cluster, Failure, Method, test
-from conclave.language._outages import BUDGET_MS, check_stalled_disk
+from conclave.language.outages import BUDGET_MS, check_stalled_disk
 from conclave_lab_2_election._recovery import reply_or_exit
 
 from .install import matches

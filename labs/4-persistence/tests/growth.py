@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 
 from conclave import SNAPSHOT, Cluster, test
-from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
-from conclave.language._load import check_ends_under_load
+from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language.load import check_ends_under_load
 
 from .leader import Leader
 from .words import (ALONE, CALM, COMPACT, SOON_S, commands, leads, padded,

@@ -9,7 +9,7 @@ import struct
 from typing import Any, List
 
 from conclave import RESTORE, Failure, Method, test
-from conclave.language._outages import BUDGET_MS, OUTAGE_MS, repeat_slowly
+from conclave.language.outages import BUDGET_MS, OUTAGE_MS, repeat_slowly
 from conclave.language.seat import ErrorReply
 
 from .model import Model

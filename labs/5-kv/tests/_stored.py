@@ -11,7 +11,7 @@ import re
 from typing import Any, Iterator, List, NamedTuple, Optional
 
 from conclave import Cluster, RespError
-from conclave.common._difference import difference
+from conclave.common.difference import difference
 from conclave.common.resp import encode_command
 from conclave.language.client import describe, describe_reply
 from conclave.observed.key_history import subject_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from conclave import Cluster, RespError, test
-from conclave.common._difference import difference
+from conclave.common.difference import difference
 from conclave.common.resp import encode_command
 from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe, describe_reply

@@ -7,7 +7,7 @@ import itertools
 from typing import Any
 
 from conclave import Cluster, test
-from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
 
 from .words import (ALONE, COMMANDS, EXPIRY, HOUR_MS, STATE, leader,
                     number, says, version_of)

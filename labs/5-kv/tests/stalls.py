@@ -17,8 +17,8 @@ from typing import Any, Awaitable, Callable, List, NamedTuple, Sequence
 
 from conclave import Cluster, Follower, RespError, follow, leads, power_cut
 from conclave.common.resp import encode_command
-from conclave.language._durations import check_prompt
-from conclave.language._outages import BUDGET_MS, GIVING_UP_HINT, wait_out
+from conclave.language.durations import check_prompt
+from conclave.language.outages import BUDGET_MS, GIVING_UP_HINT, wait_out
 from conclave.language.client import describe, describe_reply
 from conclave.observed.key_history import subject_of
 

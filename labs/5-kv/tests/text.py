@@ -6,7 +6,7 @@ import asyncio
 from typing import Any, Optional
 
 from conclave import Failure, test
-from conclave.common._difference import difference
+from conclave.common.difference import difference
 
 from . import _harm
 from .words import (ALONE, BRISK, TEXT, Deposed, Lead, in_one_reign,

@@ -7,7 +7,7 @@ import itertools
 from typing import Any, Awaitable, Callable, Dict, List, Sequence, Union
 
 from conclave import APPLY, RESTORE, SNAPSHOT, Failure, RespError
-from conclave.common._difference import difference
+from conclave.common.difference import difference
 from conclave.language.client import describe
 
 from . import _harm

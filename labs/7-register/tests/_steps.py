@@ -12,7 +12,7 @@ from typing import Any, Sequence
 
 from conclave import Cluster, coroutines, power_cut, test
 from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language import _harm
+from conclave.language import harm
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEWER, NO_COPY,
@@ -161,7 +161,7 @@ async def get_needs_a_majority(c: Cluster) -> None:
                                            else repr(reply)),
                 hint="Half of the nodes are no majority, and a failed call is "
                 "no reply.",
-                violates=_harm.if_value(reply))
+                violates=harm.if_value(reply))
         await _check_quiet(c, peers)
 
 

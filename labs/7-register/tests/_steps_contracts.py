@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Sequence
 
 from conclave import Cluster
-from conclave.language import _harm
+from conclave.language import harm
 
 from ._steps import _NEW, _NEWEST, _OLD, _check, _give, _silence
 from .messages import LOCAL_READ, LOCAL_WRITE
@@ -49,7 +49,7 @@ async def majority_of_all(c: Cluster) -> None:
             observed=f"it returned {said(reply)}",
             hint="Wait for a majority of all configured nodes, whether or not "
             "their streams are up.",
-            violates=_harm.if_value(reply))
+            violates=harm.if_value(reply))
 
 
 @_check("One failed call does not end a phase", rule=TRIES,

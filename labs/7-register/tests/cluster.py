@@ -8,8 +8,8 @@ import asyncio
 from typing import Any
 
 from conclave import Clients, RespError, exploration, test
-from conclave.language import _harm
-from conclave.language._outages import Speed
+from conclave.language import harm
+from conclave.language.outages import Speed
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (ATOMIC, MAJORITY, Cell,
@@ -66,7 +66,7 @@ async def _gives(c: Any, kv: Any, node: int, wanted: bytes, *words: str
         await c.sleep(200)
     c.check(reply == wanted, expected=f"{' '.join(words)} returns {wanted!r}",
             observed=f"node {node} returned {reply!r}", node=node,
-            violates=_harm.if_value(reply))
+            violates=harm.if_value(reply))
 
 
 @test("Without a majority, requests fail and no data is lost", part="C",

@@ -11,8 +11,8 @@ import asyncio
 from typing import Any, Sequence
 
 from conclave import Clients, coroutines, exploration, test
-from conclave.language import _harm
-from conclave.language._outages import Speed
+from conclave.language import harm
+from conclave.language.outages import Speed
 
 from .causes import explained, not_accused
 from .words import (HELD, JOINING, ONCE, Member, others, says, until_group,
@@ -113,7 +113,7 @@ async def ask_twice(c: Any) -> None:
         c.check(str(again) == str(first), rule=ONCE, observed=f"{again!r}",
                 expected=f"the retry of request {number} ({' '.join(map(str, words))}) "
                 f"gets the original reply, {first!r}", hint=_AGAIN,
-                violates="" if words[0] == "GET" else _harm.if_value(again))
+                violates="" if words[0] == "GET" else harm.if_value(again))
     for number in 5, 6:  # An outdated write must not reset the session either.
         await c.cmd(3, "REQ", session, number, "SET", "twice", 0)
     await says(c, 1, b"8", "GET", "twice", rule=ONCE)
@@ -166,10 +166,10 @@ async def fast_restart(c):
                 hint="No timeout has expired, so compare incarnations: the "
                      "restarted node is not the member that is listed in the "
                      "view.",
-                violates=_harm.if_value(value))
+                violates=harm.if_value(value))
         count = await kv.incr("n", 0)
         c.check(count == turn, expected=f"n is {turn}", observed=repr(count),
-                violates=_harm.if_value(count))
+                violates=harm.if_value(count))
     if c.proxy.name == "sim":
         await asyncio.gather(*(c.restart(node) for node in (2, 3, 4)))
         begun = c.now_ms()
@@ -182,7 +182,7 @@ async def fast_restart(c):
                 expected="GET returns LOST after five seconds, because no server has "
                 "the state",
                 hint="Use one deadline for all attempts.",
-                violates=_harm.if_value(reply))
+                violates=harm.if_value(reply))
 
 
 @test("Falsely suspecting a server loses no requests", part="C",

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Any, Sequence
 
 from conclave import Cluster, test
-from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
 
 from .messages import Method
 from .causes import explained, lately, not_beating

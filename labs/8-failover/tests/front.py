@@ -7,7 +7,7 @@ import asyncio
 from typing import Any, Dict, List, Sequence, Set, Tuple
 
 from conclave import Cluster, test
-from conclave.language import _harm
+from conclave.language import harm
 
 from .messages import Method, View, command
 from .drawn import DETECT_MS
@@ -115,7 +115,7 @@ class Group:
                     "more time after a timeout. Check that concurrent "
                     "commands share no variables, and do not skip a suspected "
                     "member.",
-                    violates=_harm.if_value(reply))
+                    violates=harm.if_value(reply))
             ids = sorted(self.ids[command("GET", key)])
             c.check(len(ids) == 1, node=2, rule=AGAIN, observed=str(ids),
                     expected=f"all attempts of GET {key} use the same client "

@@ -7,7 +7,7 @@ import math
 from typing import Any, Callable
 
 from conclave import RESTORE, Cluster, Method, follow, leads, power_cut, test
-from conclave.language import _harm
+from conclave.language import harm
 from conclave_lab_4_persistence.words import latest_life
 
 from .below import elects, serves, spare_waits
@@ -146,7 +146,7 @@ async def long_snapshot(c: Cluster) -> None:
     c.check(found == ([1], 4), node=1,
             expected="the voters are [1], and there are 4 keys",
             observed=f"the voters are {found[0]}, and there are {found[1]}",
-            violates=_harm.if_wrong(4, found[1]) if found[0] == [1]
+            violates=harm.if_wrong(4, found[1]) if found[0] == [1]
             else "voters-of-log")
 
 

@@ -7,7 +7,7 @@ import asyncio
 
 from conclave import Clients, leads, test
 from conclave.common.resp import encode_command
-from conclave.language import _harm
+from conclave.language import harm
 
 from conclave_lab_5_kv.words import BRISK, others
 
@@ -171,7 +171,7 @@ async def two_and_one(c):
         value = await c.kv.client([left]).get("x")
     c.check(value == b"1",
             expected=f"node {left} returns the value that both nodes stored",
-            observed=repr(value), node=left, violates=_harm.if_value(value))
+            observed=repr(value), node=left, violates=harm.if_value(value))
 
 
 async def knows(c, node, wanted):
@@ -218,7 +218,7 @@ async def by_snapshot(c):
     value = await kv.get("key 7")
     c.check(value == b"x" * 100,
             expected="nodes 3 and 4 return the value that was written earlier",
-            observed=repr(value), violates=_harm.if_value(value))
+            observed=repr(value), violates=harm.if_value(value))
 
 
 @test("A node that is being removed can still be elected", part="C", points=2,
@@ -253,7 +253,7 @@ async def still_needed(c):
                        "removal is committed. That node has the longest log, "
                        "and the other nodes cannot win without its vote.")
     c.check(served.result() == b"2", expected="x is 2", observed=repr(served),
-            violates=_harm.if_answered(served))
+            violates=harm.if_answered(served))
 
 
 @test("A new voter can get a vote from a node that missed the "
@@ -276,4 +276,4 @@ async def not_heard_of(c):
                 "candidate."):
         value = await c.kv.client([far, 3]).get("x")
     c.check(value == b"1", expected="the two remaining nodes return the stored value",
-            observed=repr(value), violates=_harm.if_value(value))
+            observed=repr(value), violates=harm.if_value(value))

@@ -22,7 +22,7 @@ import { DATA } from "../timeline.js";
  * @typedef {{kind: string, name: string, text: string, old?: string,
  *   writer: Writer}} Value
  * @typedef {[position: number, fn: string, part: string, changeStep: number,
- *   changePosition: number]} StoreRead  See stepping/_store.py.
+ *   changePosition: number]} StoreRead  See stepping/store.py.
  * @typedef {[what: string, node: number, ...details: any[]]} Change
  *
  * @typedef {object} Step  One upcall.

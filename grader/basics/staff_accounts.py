@@ -1,0 +1,105 @@
+"""The accounts and groups that the course file's key `staff` names.
+
+The same file is used on machines with other accounts, so an unknown name is no
+error.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import grp
+import os
+import pwd
+from pathlib import Path
+from typing import NamedTuple, Optional, Sequence, Set, Tuple
+
+from .posix_acl import GROUP, USER
+
+Member = Tuple[int, int]  # USER or GROUP, and its id
+
+
+class Staff(NamedTuple):
+    names: Sequence[str] = ()  # as in the course file; none without the key
+    course: Optional[Path] = None
+    members: Sequence[Member] = ()
+    unknown: Sequence[str] = ()
+
+    def includes(self, member: Member, *further_accounts: int) -> bool:
+        """A group is included if it is listed, or all of its accounts are."""
+        tag, number = member
+        if member in self.members:
+            return True
+        if tag == USER:
+            return number in further_accounts or any(
+                (GROUP, group) in self.members for group in _groups_of(number))
+        accounts = _accounts_in(number)
+        return bool(accounts) and all(
+            self.includes((USER, account), *further_accounts)
+            for account in accounts)
+
+
+def resolve(names: Sequence[str], course: Optional[Path]) -> Staff:
+    """The course file's owner is staff too, who could edit the list anyway."""
+    if not (names and course):
+        return Staff(course=course)
+    found = {name: find(name) for name in names}
+    members = list(dict.fromkeys(filter(None, found.values())))
+    owner = course.stat().st_uid
+    if owner and not Staff(members=members).includes((USER, owner)):
+        members.append((USER, owner))
+    return Staff(names, course, members,
+                 [name for name in found if not found[name]])
+
+
+def find(name: str) -> Optional[Member]:
+    """The account of this name or id, or else the group. @NAME is a group."""
+    bare = name.removeprefix("@")
+    if bare.isdecimal() and int(bare) < 2**32 - 1:
+        return USER if bare == name else GROUP, int(bare)
+    with contextlib.suppress(KeyError, ValueError):
+        return USER, pwd.getpwnam(name).pw_uid
+    with contextlib.suppress(KeyError, ValueError):
+        return GROUP, grp.getgrnam(bare).gr_gid
+    return None
+
+
+def name_of(member: Member) -> str:
+    tag, number = member
+    try:
+        if tag == USER:
+            return pwd.getpwuid(number)[0]
+        return grp.getgrgid(number)[0]
+    except KeyError:
+        return str(number)
+
+
+def spelling(member: Member) -> str:
+    """How the key names it. The key's names have no spaces."""
+    name = str(member[1]) if " " in name_of(member) else name_of(member)
+    return name if find(name) == member else f"@{name}"
+
+
+def _groups_of(account: int) -> Sequence[int]:
+    try:
+        entry = pwd.getpwuid(account)
+    except KeyError:
+        return ()
+    return os.getgrouplist(entry.pw_name, entry.pw_gid)
+
+
+@functools.lru_cache(maxsize=None)
+def _accounts_in(group: int) -> Set[int]:
+    """The members that the system lists, which may be none."""
+    if group == 0:  # Some systems add accounts such as `halt` to root's group.
+        return {0}
+    entries = pwd.getpwall()
+    logins = []
+    with contextlib.suppress(KeyError):
+        logins = grp.getgrgid(group).gr_mem
+    # A directory service may not list its accounts, but finds them by name.
+    for login in name_of((GROUP, group)), *logins:
+        with contextlib.suppress(KeyError):
+            entries.append(pwd.getpwnam(login))
+    return {entry.pw_uid for entry in entries
+            if entry.pw_gid == group or entry.pw_name in logins}

@@ -1,0 +1,88 @@
+"""Notices a course file that differs from a colleague's.
+
+The ledger records the settings behind the grades, and the course files that
+have had them. The first of these set them. If one of these files changes, that
+is an edit. Any other file is out of date if its settings are neither the
+recorded ones nor those that the first file has now.
+"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+from typing import Any, Dict, List, Sequence
+
+from basics import denied, privacy
+from conclave.course.course_file import BadCourse, CourseFile, read
+from conclave.course.course_keys import LabKeys, keys_of
+
+from ..common.notice import notice
+from ..results.memo import digest
+
+# "keys": digests by name; "files": [owner, path] each; "is_disputed": a report
+# has warned of another file, and nobody has reviewed that warning.
+Record = Dict[str, Any]
+
+
+def _digests(plan: CourseFile, labs: Sequence[str]) -> Dict[str, str]:
+    """The keys that these labs' grades may depend on, if they are set."""
+    values = {name: getattr(plan, name) for name in ("zone", "kit", "roster")}
+    for own in (plan.labs[lab] for lab in labs if lab in plan.labs):
+        has_free_days = plan.late_of(own).get("free_days")
+        earlier = plan.sections_before(own) if has_free_days else []
+        for section in (*earlier, own):
+            keys = {name: getattr(section, name) for name in keys_of(LabKeys)
+                    if name not in ("results", "extensions")}
+            keys.update(plan.late_of(section))
+            for student, due in section.extensions.items():
+                keys[f"extensions ({student})"] = due
+            for name, value in keys.items():
+                values[f"[lab {section.title}] {name}"] = value
+    # Each colleague has a separate copy of the tables that the file names.
+    return {name: digest(value.read_bytes() if isinstance(value, pathlib.Path)
+                         and value.is_file() else value)
+            for name, value in values.items()
+            if value not in (None, "", (), {})}
+
+
+def _agrees(path: str, plan: CourseFile, labs: Sequence[str]) -> bool:
+    """Whether another course file has the same settings today."""
+    titles = [plan.labs[lab].title for lab in labs if lab in plan.labs]
+    try:
+        other, _ = read(pathlib.Path(path), privacy.ROOT).select(titles)
+        return _digests(other, labs) == _digests(plan, labs)
+    except (BadCourse, OSError):
+        return False
+
+
+class CourseSettings:
+    """`record` is what to store now, and `reviewed` what to store instead
+    once the `warnings` have been reviewed."""
+
+    def __init__(self, record: Record, plan: CourseFile, labs: Sequence[str]):
+        self.record = self.reviewed = record
+        self.warnings: List[str] = []
+        if not (plan.path and labs):
+            return
+        user, path = denied.owner_of(plan.path), str(plan.path.resolve())
+        keys, own = _digests(plan, labs), [user, path]
+        old, files = record.get("keys", keys), record.get("files", [own])
+        if keys != old and _agrees(files[0][1], plan, labs):
+            old, files = keys, files[:1]
+        # A file that its owner has moved is still the same file.
+        is_own = [place == path or owner == user and not os.path.exists(place)
+                  for owner, place in files]
+        if keys == old:
+            self.record = {"keys": keys,
+                           "files": files if any(is_own) else [*files, own]}
+            return
+        self.reviewed = {"keys": keys, "files": [own]}
+        if is_own[0] or any(is_own) and old.items() <= keys.items():
+            self.record = self.reviewed
+        else:
+            names = sorted({name for name, _ in old.items() ^ keys.items()})
+            self.warnings.append(notice(
+                "other-course-file", "{} differs from the course file of {} "
+                "({}) in these keys: {}. That file set them for the earlier "
+                "grades; make the two agree before you accept the changes",
+                path, *files[0], ", ".join(names), list(map(keys.get, names))))

@@ -1,0 +1,167 @@
+"""What became of each of the user's files in a build, why, and what to do.
+
+Every command that builds lab code reports from one Account, so all of them use
+the same words. submissions/accounting.py makes it.
+"""
+
+from __future__ import annotations
+
+import enum
+import re
+import textwrap
+from dataclasses import dataclass, replace
+from typing import Collection, Dict, Iterable, List, Sequence, Tuple
+
+MAX_NOTES = 40
+_MAX_LISTED = 12  # paths in one sentence
+
+
+class Use(enum.Enum):
+    USED = enum.auto()
+    LEFT_OUT = enum.auto()
+    REPLACED_BY_STARTER = enum.auto()   # A C file; its skeleton stood in.
+    REPLACED_BY_ORIGINAL = enum.auto()  # A header of the kit.
+    ABSENT = enum.auto()                # The submission should have it.
+
+
+@dataclass(frozen=True)
+class Entry:
+    """One fact about a file. A file has an entry for each of its problems."""
+
+    path: str  # as the user can open it
+    use: Use = Use.USED
+    # Why the file was left out or replaced, as a clause. For any other file,
+    # it is a whole sentence, or "" if there is nothing to say.
+    reason: str = ""
+    remedy: str = ""
+    lab: str = ""  # such as "1-rpc"; "" for a file in no lab's directory
+    # Until it is fixed, the verdict is not about the user's code.
+    is_needed: bool = False
+    output: str = ""  # the compiler's errors, if they explain the entry
+    # For a copy: the functions that it implements and its original does not.
+    work: Tuple[str, ...] = ()
+    is_singular: bool = False   # The reason says "it", so it fits one file.
+    is_forbidden: bool = False  # No lab code may do what the reason names.
+
+
+@dataclass(frozen=True)
+class Account:
+    entries: Tuple[Entry, ...] = ()
+    log: str = ""  # what the tools said about the files that were left out
+
+    def notes(self) -> List[str]:
+        """A paragraph on each problem, those of the needed files first."""
+        entries = sorted(self.entries, key=lambda entry: not entry.is_needed)
+        notes = [f"{problem} {remedy}".strip()
+                 for problem, remedy in _paragraphs(entries)]
+        more = len(notes) - MAX_NOTES
+        if more > 0:
+            notes[MAX_NOTES:] = [f"Further notes on files: {more}."]
+        return notes
+
+    def lines(self) -> List[str]:
+        """The whole account, for a command that has no report."""
+        return [*self.notes(), *self.log.splitlines()]
+
+    def of_labs(self, labs: Collection[str]) -> Account:
+        """If these labs do not build, any lab's header may be the cause."""
+        is_broken = any(entry.lab in labs for entry in self.needed)
+        entries = [entry for entry in self.entries if entry.lab in labs
+                   or is_broken and entry.use is Use.REPLACED_BY_ORIGINAL]
+        return Account(tuple(entries), self.log)
+
+    def for_functions(self, functions: Collection[str]) -> Account:
+        """A copy that adds none of these functions is a note, not an error."""
+        entries = []
+        for entry in self.entries:
+            if entry.work and set(entry.work).isdisjoint(functions):
+                entry = replace(entry, is_needed=False)
+            entries.append(entry)
+        return Account(tuple(entries), self.log)
+
+    @property
+    def needed(self) -> List[Entry]:
+        return [entry for entry in self.entries if entry.is_needed]
+
+    @property
+    def build_log(self) -> str:
+        """For a result file, where any text means that the build failed."""
+        if self.log.strip():
+            return self.log
+        paths = dict.fromkeys(entry.path for entry in self.needed)
+        return "".join(f"{path}: error: see the note on this file\n"
+                       for path in paths)
+
+    @property
+    def compiler_output(self) -> str:
+        return "".join(dict.fromkeys(entry.output for entry in self.needed))
+
+    def notes_in_build_errors(self) -> List[str]:
+        """Those of notes() that build_errors() repeats."""
+        causes = [entry for entry in self.needed if not entry.output]
+        others = [entry for entry in self.entries
+                  if entry.remedy and entry not in causes and self.needed]
+        return [f"{problem} {remedy}".strip() for entries in (causes, others)
+                for problem, remedy in _paragraphs(entries)]
+
+    def build_errors(self, compiler_errors: Sequence[str], columns: int = 100
+                     ) -> List[str]:
+        """Empty unless the code needs a file that was not used as written.
+        `compiler_errors` is what to show of compiler_output. They come after
+        the files that may have caused them."""
+        if not self.needed:
+            return []
+        lines = []
+        causes = [entry for entry in self.needed if not entry.output]
+        for problem, remedy in _paragraphs(causes):
+            lines += _wrapped("error: ", problem, columns)
+            lines += _wrapped("  fix: ", remedy, columns)
+        lines += compiler_errors
+        others = [entry for entry in self.entries
+                  if entry.remedy and entry not in causes]
+        for problem, remedy in _paragraphs(others):
+            lines += _wrapped(" note: ", f"{problem} {remedy}", columns)
+        return lines
+
+
+def listed(words: Sequence[str]) -> str:
+    """Returns "a", "a and b" or "a, b and c"."""
+    if len(words) > _MAX_LISTED:
+        words = [*words[:_MAX_LISTED], f"{len(words) - _MAX_LISTED} more"]
+    return " and ".join(filter(None, (", ".join(words[:-1]), words[-1])))
+
+
+def _paragraphs(entries: Iterable[Entry]) -> List[Tuple[str, str]]:
+    """Each problem with its remedy. Files with a common cause share one."""
+    groups: Dict[Tuple[str, str, str], List[Entry]] = {}
+    for entry in entries:
+        if entry.reason:
+            subject = entry.path if entry.is_singular else ""
+            key = subject, entry.reason, entry.remedy
+            groups.setdefault(key, []).append(entry)
+    return [(_problem(group), group[0].remedy) for group in groups.values()]
+
+
+def _problem(group: Sequence[Entry]) -> str:
+    first = group[0]
+    if first.use in (Use.USED, Use.ABSENT):
+        return f"{first.reason}."
+    paths = list(dict.fromkeys(entry.path for entry in group))
+    action = "left out"
+    if first.use is Use.REPLACED_BY_ORIGINAL:
+        action = "replaced by the kit's own version"
+    # Class grading recognizes a loss of points by the word "since".
+    text = (f"{listed(paths)} {'was' if len(paths) == 1 else 'were'} {action}"
+            f"{', since' if first.is_needed else ' because'} {first.reason}.")
+    if any(entry.use is Use.REPLACED_BY_STARTER for entry in group):
+        text += " The grader filled the gap with the starter code."
+    return text
+
+
+def _wrapped(label: str, text: str, columns: int) -> List[str]:
+    """What the user must type is in backquotes, and stays on one line."""
+    text = re.sub(r"`[^`]*`", lambda code: code[0].replace(" ", "\0"), text)
+    lines = textwrap.wrap(
+        text, columns, initial_indent=label, break_on_hyphens=False,
+        subsequent_indent=" " * len(label), break_long_words=False)
+    return [line.replace("\0", " ") for line in lines]

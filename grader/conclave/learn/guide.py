@@ -1,0 +1,251 @@
+"""Tells a grade what `make learn` knows: the code, the history and the route.
+
+reports/locating.py asks these questions, and explains each of them.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import pathlib
+from dataclasses import dataclass, field, replace
+from typing import (TYPE_CHECKING, Callable, Collection, Dict, List, Optional,
+                    Sequence, Set, Tuple)
+
+from basics import step_names
+
+from ..course import tasks
+from ..course.course_file import CourseFile
+from ..course.discover import Course, stages_of, test_id
+from ..course.results import OWN, Grade, LabResult, TestResult
+from ..course.spec import HUNTING
+from ..course.steps import Step
+from ..course.tasks import Task
+from ..reports import telling
+from ..reports.layout import Part
+from ..reports.locating import Guide, Place
+from . import unwritten
+from .code import LabCode
+
+if TYPE_CHECKING:  # A passing grade must not wait for these to load.
+    from .progress import Progress
+
+_REPORT_SIZE = 80, 20  # columns and rows
+
+
+@dataclass
+class StudentGuide(Guide):
+    root: pathlib.Path
+    submission: pathlib.Path
+    plan: CourseFile
+    # Returns the labs with all of their tests. None: there is no route.
+    courses: Optional[Callable[[], Sequence[Course]]] = None
+    is_local: bool = False  # If not, only the code is read.
+    whole_labs: Collection[str] = ()
+    show_progress: Callable[[str], None] = field(default=print)
+    _assessed: Dict[str, LabResult] = field(default_factory=dict)  # by folder
+    _by_lab: Dict[str, Progress] = field(default_factory=dict)
+
+    def _progress(self, lab: str = "") -> Progress:
+        """With `lab` on the route in any case."""
+        from .progress import Progress
+        if lab not in self._by_lab:
+            self._by_lab[lab] = Progress(self.root, self.submission, self.plan,
+                                         lab)
+        return self._by_lab[lab]
+
+    def assess(self, lab: LabResult, is_final: bool = True) -> None:
+        if lab.name not in self.whole_labs or any(
+                run.build_log for run in lab.runs):
+            return
+        try:
+            self._assess(lab, is_final)
+        except Exception:
+            if self.is_local:  # No upload may lose its grade for this advice.
+                raise
+
+    def _assess(self, lab: LabResult, is_final: bool) -> None:
+        code = LabCode(self.root, self.submission / lab.folder)
+        self._assessed[lab.folder] = lab
+        signs, untouched = set(), set()
+        for task in tasks.of_lab(self.root / "labs" / lab.folder):
+            if code.has_edited(task.new_code):
+                signs.add(task.id)
+            elif code.has_only_stubs(task.new_code):
+                untouched.add(task.id)
+        if self.is_local and lab.is_begun:
+            from . import recent_edits
+            progress = self._progress(lab.name)
+            steps = [step for step in progress.steps if step.lab == lab.name]
+            signs.update(step.id for step in steps
+                         if step.task.code and progress.is_started(step))
+            untouched.update(recent_edits.untouched(progress, steps, signs))
+            lab.skipped_steps = [step.task.label for step in steps
+                                 if step.id in progress.skipped - signs]
+        unwritten.assess(lab, signs, untouched, is_final)
+
+    def changed(self, lab: LabResult) -> Collection[str]:
+        if not self.is_local:
+            return ()
+        from . import recent_edits
+        return recent_edits.latest(self._progress(lab.name),
+                                   lab.folder).functions
+
+    def with_changes(self, place: Place, failed: Optional[Task],
+                     suspects: Sequence[str]) -> Place:
+        lead = place.step
+        if not (self.is_local and lead and failed):
+            return place
+        from . import recent_edits
+        progress = self._progress(failed.lab)
+        broken = next((step for step in progress.steps
+                       if step.id == failed.id), None)
+        if broken is None:
+            return place
+        edits = recent_edits.latest(progress, broken.folder)
+        place = replace(place, changed=edits.text)
+        if not (edits.functions and recent_edits.has_passed(progress, broken)):
+            return place
+        step = recent_edits.purpose(progress, edits, lead, suspects)
+        if step is None or step.id == lead.id:
+            return replace(place, reason=f"{failed.name} passed before your "
+                                         "latest changes.")
+        return replace(
+            place, step=step.task,
+            command=f"{progress.command} TASK={step.name}",
+            reason=f"{failed.name} passed before your latest changes, which "
+                   f"include the code of {step.name}.")
+
+    def below(self, lab: LabResult, step: Optional[Task],
+              failure: Optional[TestResult], checked: Collection[str] = ()
+              ) -> Optional[Place]:
+        stack = failure.stack if failure else lab.counted.stack
+        supplied = () if stack == OWN else lab.partly_supplied
+        if stack != OWN and not supplied or not self.is_local \
+                or not lab.is_begun or failure and failure.kind == HUNTING \
+                or len(stages_of(self.root / "labs", lab.folder)) < 2:
+            return None
+        from ..engine import suspects  # A passing check does not need these.
+        from . import earlier_labs
+        progress = self._progress(lab.name)
+        above = progress.itinerary.step_of(lab.name, step)
+        blamed = failure and failure.culprit or ""
+        if not blamed and any(other.folder in supplied
+                              for other in progress.steps):
+            return None  # This run has replaced a lab of the student's.
+        # With the whole solution, the second run has cleared those labs.
+        are_cleared = set(above.stack[:-1]) <= set(checked) or \
+            (self.root / "solution").is_dir() and not (
+                failure and telling.passes_on_reference(lab, failure))
+        # Without a failure here, no written step below may fail either.
+        args = blamed, failure is None
+        may_run = suspects.is_enabled()
+        with contextlib.suppress(KeyboardInterrupt):  # The report follows.
+            if may_run and not are_cleared:
+                earlier_labs.check_until_first(progress, above,
+                                               self.show_progress, *args)
+        for first in earlier_labs.lacking(progress, above, *args):
+            is_shown = may_run and not failure and progress.is_started(first)
+            return Place(first.task, reason=earlier_labs.note(progress, first),
+                         command=f"{progress.command} TASK={first.name}",
+                         failure=self._explained(first) if is_shown else ())
+        return None
+
+    def _explained(self, step: Step) -> List[str]:
+        """The short report that `make learn` has for a step."""
+        from . import fitting, check
+        args = [step.id, "--world=sim"]
+        with contextlib.suppress(KeyboardInterrupt):
+            self.show_progress(f"examining {step.name}")
+            outcome = check.run(self.root, self.submission, args)
+            parts = [Part(*fields) for fields in outcome.parts
+                     if fields[0] != "hint"]
+            return [line.text for line in fitting.fit(parts, *_REPORT_SIZE)]
+        return []
+
+    def following(self, grade: Grade) -> Optional[Place]:
+        if self.courses is None:
+            return None
+        seen, incomplete, unchecked = self._steps_in(grade, self.courses())
+        is_workspace = self.submission == self.root / "labs"
+        if len(seen) == 1 and seen <= incomplete and is_workspace:
+            return Place(action="the step's other tests.", command=(
+                f"grader/grade {step_names.shown(seen.pop())}"))
+        from .next_step import candidates, has_extras
+        progress = self._progress()
+        progress.note_passed(seen - incomplete - unchecked)
+        if any(lab.is_begun and lab.has_unwritten_tests and all(
+                step.lab != lab.name for step in progress.steps)
+                for lab in self._assessed.values()):
+            return None  # The student works on a lab that is not on the route.
+        # A grade of a lab or a part has no test of a task whose check gives no
+        # points. Such a task counts as passed if the task after it does.
+        for before, after in zip(progress.steps[-2::-1], progress.steps[::-1]):
+            if before.lab == after.lab and after.id in seen - incomplete and \
+                    before.id not in incomplete:
+                seen.add(before.id)
+        current = next((step for step in reversed(progress.steps)
+                        if step.id in seen), None)
+        ordered = candidates(progress, current)
+        if current:
+            ordered[:0] = [*progress.earlier(current), current]
+        step = progress.first_open([
+            other for other in ordered if other.id not in seen - incomplete
+            and (other.is_assigned or current and not current.is_assigned)
+            and (self.submission / other.folder).is_dir()], is_final=True)
+        if step:
+            return _opening(progress, step, seen)
+        from . import choices
+        if has_extras(progress) and choices.unfinished(progress):
+            return Place(action="choose what to learn next.",
+                         command=progress.command)
+        return Place(action="pack your work.", command="make submission") \
+            if is_workspace else None
+
+    def _steps_in(self, grade: Grade, courses: Sequence[Course]
+                  ) -> Tuple[Set[str], Set[str], Set[str]]:
+        """The steps with a test that passed, with a graded test that did not,
+        and with a check without points that was not run."""
+        passed = {test.name for test in grade.tests() if test.passed}
+        graded = {lab.folder for lab in grade.labs}
+        seen, incomplete, unchecked = set(), set(), set()
+        for course in courses:
+            if course.lab.folder not in graded:
+                continue
+            lab = self._assessed.get(course.lab.folder)
+            directory = self.root / "labs" / course.lab.folder
+            for test in course.lab.with_checks(course.tests):
+                task = tasks.step_of(directory, test)
+                if task is None:
+                    continue
+                if lab and task.label in lab.unwritten_steps:
+                    incomplete.add(task.id)
+                elif test_id(course.lab, test) in passed or lab and \
+                        lab.is_checked and task in telling.required_steps(lab):
+                    seen.add(task.id)
+                elif test.graded:
+                    incomplete.add(task.id)
+                else:
+                    unchecked.add(task.id)
+        return seen, incomplete, unchecked
+
+
+def _opening(progress: Progress, step: Step, seen: Collection[str]) -> Place:
+    """The command names the step only if `make learn` would show another."""
+    from .history import History
+    from .next_step import _unseen, candidates
+    previous: List[Step] = progress.steps[:progress.steps.index(step)][-1:]
+    code = progress.code(step.folder)
+    if code.is_started and code.has_own_design and seen and \
+            progress.verdict(step).passed is None and not any(
+                other.id in seen or other.id in progress.skipped
+                or progress.verdict(other).passed for other in previous):
+        # Neither the code nor a check shows whether that step is open.
+        return Place(action="find your next step.", command=progress.command)
+    command = progress.command
+    if progress._bookmark.step:
+        unseen = [other for other
+                  in _unseen(progress, History(progress).done_steps())
+                  if not progress._is_edited_since_opened(other)]
+        if progress.first_open(candidates(progress), True, unseen) is not step:
+            command += f" TASK={step.name}"
+    return Place(step.task, command=command)

@@ -1,0 +1,150 @@
+"""The step to which a failure sends the student, and the evidence for it.
+
+The bug may be elsewhere, so each reason states only what was observed.
+`make bench-suspects` measures how often the step is right.
+"""
+
+from __future__ import annotations
+
+from typing import Dict, List, NamedTuple, Optional, Sequence, Set
+
+from basics.lab_names import name_of
+
+from ..course import discover, tasks
+from ..course.results import LabResult, TestResult
+from ..course.tasks import Task
+from ..observed.votes import VOTE_RULES, VOTING_LAB
+from . import telling
+
+
+class Lead(NamedTuple):
+    step: Task
+    reason: str  # a sentence
+
+
+def check_of(lab: LabResult, test: TestResult) -> Optional[Task]:
+    """The last step that a test needs."""
+    return tasks.checked_by(telling.assignment(lab).parent, test.name,
+                            test.part, test.step)
+
+
+def step_of(lab: LabResult, test: TestResult) -> Optional[Task]:
+    """The step that a test is about, or else the last one that it needs."""
+    check = check_of(lab, test)
+    owners = tasks.owners(telling.assignment(lab).parent, test.name)
+    return next((owner for owner in reversed(owners)
+                 if check and owner.line <= check.line
+                 and owner.label not in lab.unchecked_steps), check)
+
+
+def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
+    """None for a student's own test, in a lab without steps, and if nothing
+    points to one of the many steps that a test covers."""
+    if test.culprit and (lead := _in_blamed_lab(test, test.culprit)):
+        return lead
+    step, check = step_of(lab, test), check_of(lab, test)
+    if step is None or check is None:
+        return None
+    if test.culprit:
+        return Lead(check, f"Nothing points to one step of your {test.culprit}"
+                           f". This test belongs to {check.name}.")
+    steps = tasks.of_lab(telling.assignment(lab).parent)
+    results = _results_by_step(lab, test.stack)
+    needed = [other for other in steps[:steps.index(check)]
+              if other.label not in lab.unchecked_steps] + [check]
+    unproven = [other for other in _after_last_written(lab, steps)
+                if other in needed[:-1]
+                and not all(results.get(other, [False]))]
+    for other in unproven:
+        if steps.index(other) in lab.stub_steps:
+            return Lead(unproven[0], "This test comes after "
+                                     f"{other.name}, which still has a stub.")
+    is_general = not step.code or \
+        step not in tasks.owners(telling.assignment(lab).parent, test.name)
+    if is_general and test.evidence._functions:
+        on_rule = _steps_about(lab.folder, {test.headline.broken})
+        for some in [other for other in needed if other in on_rule], needed:
+            if lead := _by_function(test, some[::-1]):
+                return lead
+    if covers_many_steps(lab, test):
+        return None
+    if step != check:
+        return Lead(step, f"This test is about {step.name}, although it "
+                          "needs later steps too.")
+    earlier = [passed for other in needed[:-1]
+               for passed in results.get(other, ())]
+    if (lab.is_checked or set(results) - {check}) and all(earlier):
+        kind = "test" if lab.is_checked else "graded test"
+        return Lead(step,
+                    f"{step.name} is the first step with a failed {kind}.")
+    return Lead(step, f"This test belongs to {step.name}.")
+
+
+def covers_many_steps(lab: LabResult, test: TestResult) -> bool:
+    """Whether a test can fail because of any step up to its own, and no test
+    of the earlier ones has run to clear them."""
+    check = check_of(lab, test)
+    if check is None or lab.is_checked or \
+            check not in telling.required_steps(lab)[1:]:
+        return False
+    owners = tasks.owners(telling.assignment(lab).parent, test.name)
+    is_wide = test.is_generated or not (check.code and (owners or test.step))
+    return is_wide and set(_results_by_step(lab, test.stack)) <= {check}
+
+
+def _results_by_step(lab: LabResult, stack: str
+                     ) -> Dict[Optional[Task], List[bool]]:
+    """Whether each public test that ran has passed."""
+    results: Dict[Optional[Task], List[bool]] = {}
+    for test in (lab.run(stack) or lab.counted).with_check:
+        if not test.hidden and (test.passed or test.was_run
+                                and telling.did_fail(test)):
+            results.setdefault(check_of(lab, test), []).append(test.passed)
+    return results
+
+
+def _after_last_written(lab: LabResult, steps: Sequence[Task]) -> List[Task]:
+    """The steps after the last one that has written its new functions. A stub
+    before that proves little, because a design need not use every helper."""
+    found: List[Task] = []
+    for at, step in enumerate(steps):
+        if not step.optional:
+            is_written = step.new_code and at not in lab.stub_steps
+            found = [] if is_written else [*found, step]
+    return found
+
+
+def _in_blamed_lab(test: TestResult, folder: str) -> Optional[Lead]:
+    """The first step that fits, because later ones may not be written yet."""
+    directory = telling.ROOT / "labs" / folder
+    if lead := _by_function(test, tasks.of_lab(directory)):
+        return lead
+    rules, subject = {test.headline.broken}, "the violated rule"
+    if folder == VOTING_LAB and test.evidence.wrong_voter is not None:
+        rules, subject = set(VOTE_RULES), "voting"
+    return next((Lead(step, f"{step.name} has a test of {subject}.")
+                 for step in _steps_about(folder, rules)
+                 if not step.is_deferred), None)
+
+
+def _steps_about(folder: str, rules: Set[str]) -> List[Task]:
+    """The required steps of a lab that have a test of one of these rules."""
+    if not any(rules):
+        return []
+    directory = telling.ROOT / "labs" / folder
+    *_, course = discover.load_all(directory.parent, [name_of(folder)])
+    about = {other.name for other in course.lab.with_checks(course.tests)
+             if rules.intersection(other.about + other.explains)}
+    return [step for step in tasks.of_lab(directory)
+            if about & dict(step.tests).keys() and not step.optional]
+
+
+def _by_function(test: TestResult, steps: Sequence[Task]) -> Optional[Lead]:
+    """The first of `steps` that edits the most suspect function."""
+    where = "is a suspect" if test.suspects else "was on the call stack"
+    for file, function in test.evidence._functions:
+        for step in steps:
+            if (file, function) in step.code and not step.optional:
+                return Lead(step, f"{step.name} edits {function}, which "
+                                  f"{where}.")
+    return None

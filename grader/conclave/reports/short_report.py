@@ -1,0 +1,57 @@
+"""The parts of the short report that `make learn` fits into its window.
+
+The parts are not wrapped, and have their short form if they have one.
+"""
+
+from __future__ import annotations
+
+from typing import List
+
+from ..course.results import TestResult
+from ..course.spec import HUNTING
+from ..language.node import KEEPS_RUNNING
+from ..observed.exchanges import frames_in
+from ..observed.listing import named_in
+from . import layout, explanation
+from .layout import Part
+from .explanation import Workspace
+
+_UNWRAPPED = 1 << 20  # columns
+
+
+def parts_of(test: TestResult, workspace: Workspace) -> List[Part]:
+    """Each field's parts are in the order in which they are read."""
+    evidence = test.evidence
+    fields = {**explanation.fields(test, None, workspace, _UNWRAPPED),
+              "history": test.history, "your log": evidence.own_log,
+              **evidence.short}
+    omitted = {"replay", "debug", "timeline", "messages"}
+    if not test.headline.broken:  # Then the rule is only a citation.
+        omitted.add("rule")
+    if test.diagnosis:
+        omitted.add("location")
+    if test.headline.expected == KEEPS_RUNNING:
+        omitted.add("expected")
+    if test.suspects:
+        fields["suspects"] = [", ".join(evidence.short.get(
+            "suspects", test.suspects)[:explanation.FEW_SUSPECTS])]
+    steps = fields.pop("steps", [])
+    return [*(part for label, lines in fields.items() if label not in omitted
+              for part in layout.parts(label, lines, evidence.fault_steps)),
+            *layout.ranked("steps", ["\n".join(steps)] if steps
+                           and test.kind == HUNTING  # a matrix
+                           else [step.strip() for step in steps],
+                           evidence.fault_steps),
+            *_messages(test)]
+
+
+def _messages(test: TestResult) -> List[Part]:
+    """Those that the verdict cites rank first, and then the newest."""
+    lines = test.evidence.short.get("messages", test.evidence.messages)
+    cited = named_in(test.headline.expected, test.headline.observed)
+    order = sorted(range(len(lines)), key=lambda at: (
+        cited.isdisjoint(frames_in(lines[at])), -at))
+    # A grade has the same label.
+    label = "requests" if test.evidence.requests else "messages"
+    return [Part(label, line, order.index(at))
+            for at, line in enumerate(lines)]
