@@ -172,7 +172,7 @@ class Skeletons:
             line = f"{digest(text)}  {name}"
             if re.match(r"[5-9]\d-", name):
                 own.append(line)
-            elif name.partition("/")[0] in strays._yielding() and name > "15":
+            elif name.partition("/")[0] in strays.yielding() and name > "15":
                 after.append(line)  # A course's lab of that number is in `before`.
             elif line not in fixed:
                 (before if name < "6" else after).append(line)

@@ -171,7 +171,7 @@ def read_regular(path: pathlib.Path) -> Optional[bytes]:
     return content
 
 
-def _text_or_empty(path: pathlib.Path) -> str:
+def text_or_empty(path: pathlib.Path) -> str:
     """Returns "" for a file that is missing or unreadable."""
     try:
         return path.read_text(encoding="utf-8", errors="replace")

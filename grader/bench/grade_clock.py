@@ -54,7 +54,7 @@ def timed(command: Sequence[str], directory: pathlib.Path,
 
 
 @functools.lru_cache(maxsize=None)
-def _has_perf() -> bool:
+def has_perf() -> bool:
     try:
         done = subprocess.run([*_PERF, "true"], capture_output=True)
         return done.returncode == 0
@@ -62,11 +62,11 @@ def _has_perf() -> bool:
         return False
 
 
-def _timed_in_sandbox(command: Sequence[str], directory: pathlib.Path
-                      ) -> Times:
+def timed_in_sandbox(command: Sequence[str], directory: pathlib.Path
+                     ) -> Times:
     """Up to kit 1.14, the CPU time that the system reports for a grade lacks
     most of what ran in the sandbox. perf counts every process."""
-    if not _has_perf():
+    if not has_perf():
         return timed(command, directory)
     with tempfile.NamedTemporaryFile("r") as counts:
         times = timed([*_PERF, "-o", counts.name, *command], directory)

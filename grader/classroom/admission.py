@@ -32,12 +32,12 @@ def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
     results = inputs.results
     new = [entry for entry in entries
            if entry.id and not any(one.kind == COMMIT for one in entry.offered)
-           and _stored(results, entry.student).meta.get("submission")
+           and stored(results, entry.student).meta.get("submission")
            != entry.shown]
     for other in other_labs.with_other_deadline(results, inputs.plan, labs):
         records = history.read(other)
         for entry in new:
-            if _was_graded(entry, _stored(other, entry.student),
+            if _was_graded(entry, stored(other, entry.student),
                            records.get(entry.student, ())):
                 raise Trouble(
                     f"{entry.shown} was submitted for another lab: {other} "
@@ -49,7 +49,7 @@ def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
             raise Trouble(f"{text}, or add --reassign. Nothing was changed")
 
 
-def _stored(results: pathlib.Path, student: str) -> Graded:
+def stored(results: pathlib.Path, student: str) -> Graded:
     folder = results / store.STUDENTS / student
     return Graded(student, folder, store.read_json(folder / store.META) or {})
 
@@ -86,14 +86,14 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
     With `wanted`, the attempts are inspected for code first."""
     results = inputs.results
     rows = {one.student: one for one in pending.with_pending(results, [
-        _stored(results, path.parent.name)
+        stored(results, path.parent.name)
         for path in results.glob(f"{store.STUDENTS}/*/{store.META}")])}
     gradable = {name: entry.as_of(name)
                 for entry in sorted(entries, key=lambda entry: entry.when)
                 for name in entry.partners}
     for name in [name for name in rows if is_whole_class or name in gradable]:
         # Of an interrupted download, only what was graded is left.
-        rows[name] = _stored(results, name)
+        rows[name] = stored(results, name)
         if rows[name].meta:
             rows[name].meta[pending.GONE] = True
         else:
@@ -127,7 +127,7 @@ def _save_replaced(results: pathlib.Path, gradable: Mapping[str, Entry],
         records = history.read(results)
         reported = marks_table.reported_times(results)
         for name, row in rows.items():
-            old = _stored(results, name)
+            old = stored(results, name)
             if not old.meta:
                 continue
             if lateness.earlier_attempt(old):
@@ -142,14 +142,14 @@ def _save_replaced(results: pathlib.Path, gradable: Mapping[str, Entry],
                 is_replaced = name in gradable and \
                     not _was_graded(gradable[name], old, ())
             if is_replaced:
-                _save(results, old, records, reported)
+                save(results, old, records, reported)
             elif has_partners:  # The record keeps a group's members.
                 _record(old, records, reported)
         history.write(results, records)
 
 
-def _save(results: pathlib.Path, old: Graded, records: history.History,
-          reported: Mapping[str, str]) -> None:
+def save(results: pathlib.Path, old: Graded, records: history.History,
+         reported: Mapping[str, str]) -> None:
     """Keeps the work of a result that will be replaced."""
     if lateness.earlier_attempt(old):
         _save_earlier(results, old, records)

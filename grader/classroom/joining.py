@@ -36,7 +36,7 @@ def join_renamed(results: pathlib.Path) -> List[str]:
             _rename_in(facts, name, known)
         if listed:
             store.write_json(results / store.CLASS, listed)
-        book._forget(results, split)
+        book.forget(results, split)
         for former, name in split.items():
             _move_results(results, former, name,
                           name in listed.get("submissions", ()))
@@ -57,9 +57,9 @@ def _join_history(results: pathlib.Path, split: Mapping[str, str]) -> None:
     records = history.read(results)
     reported = marks_table.reported_times(results)
     for former, name in split.items():  # the newest first
-        old = admission._stored(results, former)
+        old = admission.stored(results, former)
         if old.meta:
-            admission._save(results, old, records, reported)
+            admission.save(results, old, records, reported)
         if former in records:
             records[name] = records.pop(former) + records.get(name, [])
         saved = results / store.REPLACED / former

@@ -35,8 +35,8 @@ def _record_tours() -> None:
     record = blocks.ROOT / build_word() / "tours" / "recorded"
     if record.exists() and record.read_text() == _tour_files():
         return
-    hidden = [lab_names.name_of(folder) for folder in strays._yielding()
-              if strays._hidden_by(f"{blocks.ROOT}/labs", folder)]
+    hidden = [lab_names.name_of(folder) for folder in strays.yielding()
+              if strays.hidden_by(f"{blocks.ROOT}/labs", folder)]
     names = [name for name, tour in tours.TOURS.items()
              if tour.lab not in hidden]
     with tempfile.TemporaryDirectory(prefix="cv-tours-") as scratch:

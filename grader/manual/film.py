@@ -81,7 +81,7 @@ def generated(runner: Runner) -> Dict[pathlib.Path, str]:
     style = _STYLE.format(whole_ms=_FRAME_MS * len(lines), rounds=_ROUNDS,
                           share=1 / len(lines), rest=1 - 1 / len(lines))
     parts = [f"<title>{scenario.title}</title>",
-             f"<style>{document._picture_style()}{style}</style>",
+             f"<style>{document.picture_style()}{style}</style>",
              '<rect class="paper" width="100%" height="100%" rx="12"/>']
     for at, (line, outcome, following) in enumerate(
             zip(lines, outcomes, [*outcomes[1:], last])):

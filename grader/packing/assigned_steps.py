@@ -53,7 +53,7 @@ def with_runnable_checks(text: str, itinerary: Itinerary, lab: str) -> str:
     directory = itinerary.directory(lab)
     for task in tasks.of_lab(directory):
         if not itinerary.tests_of(task):
-            for word in tasks._spellings(directory, task):
+            for word in tasks.spellings(directory, task):
                 command = f"grader/grade {lab}/{word}`"
                 text = text.replace(f"Check: `{command}",
                                     f"Check: `CONCLAVE_COURSE= {command}")
@@ -78,10 +78,10 @@ def mark_assignment(text: str, itinerary: Itinerary, lab: str) -> Pages:
         start = headings.get(found["label"], "Step without points")
         return f"### {start}:{found[0].partition(':')[2]}"
 
-    text = tasks._HEADING.sub(heading, masked(text))
+    text = tasks.HEADING.sub(heading, masked(text))
     text, questions = _split_questions(text, _questions(itinerary, lab))
     # A lab of kit 1.7 may have no headings for its steps.
-    if not tasks._HEADING.search(text):
+    if not tasks.HEADING.search(text):
         return Pages(unmasked(text))
     for deadline, following in zip(deadlines, deadlines[1:]):
         end = _end_of(text, deadline.steps[-1])
@@ -101,10 +101,10 @@ def _two_pages(text: str, end: int, questions: str, itinerary: Itinerary,
     """`end` is the offset after the last assigned step."""
     title, whole_lab, assigned = _split_opening(text[:end])
     general, steps = second_page.split_steps(text[end:])
-    moved = [step["label"] for step in tasks._HEADING.finditer(steps)]
+    moved = [step["label"] for step in tasks.HEADING.finditer(steps)]
     for task in tasks.of_lab(itinerary.directory(lab)):
         if task.word in moved:
-            moved += tasks._spellings(itinerary.directory(lab), task)
+            moved += tasks.spellings(itinerary.directory(lab), task)
     first, declared = second_page.split_declared(_joined(
         assigned, general, "## Beyond your course",
         f"[A second page]({tasks.SECOND_PAGE}) has the steps that your course "
@@ -163,7 +163,7 @@ def _first_round_opening(itinerary: Itinerary, lab: str) -> str:
 
 def _end_of(text: str, step: Task) -> int:
     """The offset after a step and its milestone."""
-    start = next(found.end() for found in tasks._HEADING.finditer(text)
+    start = next(found.end() for found in tasks.HEADING.finditer(text)
                  if found["label"] == step.word)
     following = _NEXT_STEP.search(text, start)
     return following.start() if following else len(text)

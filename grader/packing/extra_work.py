@@ -47,9 +47,9 @@ def _with_points(section: str, points: Dict[str, int]) -> str:
             text += "\nIt may build on the optional steps before it."
         return text
 
-    labels = {found["label"] for found in tasks._HEADING.finditer(section)}
+    labels = {found["label"] for found in tasks.HEADING.finditer(section)}
     if labels.isdisjoint(points):
         return section
     note = "" if labels <= points.keys() else " only where they say so"
     return _NO_POINTS.sub(rf"\1 points in this course{note}",
-                          tasks._HEADING.sub(heading, section))
+                          tasks.HEADING.sub(heading, section))

@@ -36,7 +36,7 @@ def split_steps(text: str) -> Pages:
     rest, *sections = _SECTION.split(text)
     first, second = "", rest
     for section in sections:
-        if tasks._HEADING.search(section):
+        if tasks.HEADING.search(section):
             second += section
         else:
             first += section
@@ -50,7 +50,7 @@ def split_declared(text: str, unassigned: Collection[str]) -> Pages:
     for section in _SUBSECTION.split(text):
         heading, _, body = section.partition("\n")
         kept, moved = _split_blocks(body, unassigned)
-        if tasks._HEADING.match(heading) or not moved:
+        if tasks.HEADING.match(heading) or not moved:
             first += section
             continue
         second += f"## {heading.lstrip('# ')}\n\n{moved.strip()}\n\n"

@@ -38,5 +38,5 @@ def pages(absent_labs: Collection[str]) -> Dict[str, Entry]:
 def draw(name: str, has_lab: bool) -> str:
     if has_lab:
         return tours.page(name)  # It offers `make play`, which needs the lab.
-    return tours.page_of(tours._recording(name),
+    return tours.page_of(tours.recording(name),
                          "A recording of the reference solution")

@@ -185,7 +185,7 @@ def _run_lab(root: pathlib.Path, labs: Sequence[Lab], course: Course,
     with tempfile.TemporaryDirectory(prefix="mutants-", dir=build) as scratch:
         bench = Bench(root, labs, _required_tests(root, course, population),
                       population, pathlib.Path(scratch), options.quick)
-        jobs = surroundings._limit_jobs(options.jobs)
+        jobs = surroundings.limit_jobs(options.jobs)
         return _grade_all(bench, mutants, jobs, report)
 
 

@@ -21,7 +21,7 @@ def notice(kind: str, template: str, *facts: object, advice: str = "") -> str:
     return text
 
 
-def _identified_by(text: str, *facts: object) -> str:
+def identified_by(text: str, *facts: object) -> str:
     """A notice whose code depends on facts that its text does not show."""
     assert isinstance(text, Notice)
     text.code_facts = facts

@@ -15,7 +15,7 @@ from ..common import cells
 from ..common.trouble import Trouble
 from ..reports.standing import Class
 from ..roster import columns
-from ..roster.people import _BRIGHTSPACE_END, Roster
+from ..roster.people import BRIGHTSPACE_END, Roster
 from . import canvas, posting
 from .posting import Filled, Posted, Request
 
@@ -34,7 +34,7 @@ def fill(roster: Roster, told: Class, request: Request, posted: Posted
     filled = posting.fill(roster, target, maximum(roster, target), told,
                           request, posted)
     filled.notes.insert(0, f"Brightspace column: '{headings[target]}'")
-    end = list(map(columns.letters, headings)).index(_BRIGHTSPACE_END)
+    end = list(map(columns.letters, headings)).index(BRIGHTSPACE_END)
     kept = sorted({*roster.uses, target} - {end}) + [end]
     roster.sheet.rows[:] = [roster.sheet.rows[roster.header],
                             *(person.row for person in roster.people)]

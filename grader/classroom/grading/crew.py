@@ -61,7 +61,7 @@ def claim(results: pathlib.Path, part: str = "") -> Iterator[None]:
     privacy.mkdir(results)
     with privacy.open_file(results / f".lock{part}", "a+") as file:
         try:
-            surroundings._flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            surroundings.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             file.seek(0)
             raise Trouble(f"process {file.read().strip() or 'unknown'} is "

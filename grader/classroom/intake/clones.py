@@ -51,7 +51,7 @@ _remember: memo.Remember = memo.always_compute
 
 
 @contextlib.contextmanager
-def _remembering(path: pathlib.Path) -> Iterator[None]:
+def remembering(path: pathlib.Path) -> Iterator[None]:
     """Keeps git's replies in a file, so an unchanged clone runs no git."""
     global _remember
     try:

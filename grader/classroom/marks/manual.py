@@ -22,7 +22,7 @@ from .points_table import ONLY_TOTAL, PERSONAL, TEAM, Column, is_total, read
 
 TEMPLATE = "points.csv"  # in RESULTS/answers/, for the instructor to fill in
 INTERVIEW_TEMPLATE = "interview-points.csv"  # in RESULTS/interviews/
-_PENDING = "no manual points for '{}' yet (--manual)"
+PENDING = "no manual points for '{}' yet (--manual)"
 
 
 @dataclass

@@ -67,8 +67,8 @@ def _is_contradicted(row: Graded, late: Late) -> bool:
 def _stated(status: str) -> Span:
     """How late a status says that the work is. In every language, only that
     part and an extension have a number. Moodle gives the two largest units."""
-    for part in people._DASH.split(status):
-        if people._YEAR.search(part):
+    for part in people.DASH.split(status):
+        if people.YEAR.search(part):
             break
         amounts = re.findall(r"(\d{1,6})\s*([^\W\d]*)", plain(part))
         if not amounts:

@@ -40,8 +40,8 @@ from ..roster.identity import Directory
 
 EVERYBODY, FULL, EXCUSED, HELD = "*", "full", "EX", "held"
 TEST, PART, LAB, TOTAL, WITH = "test", "part", "lab", "total", "with"
-_ATTEMPT = "attempt"
-_WHAT = (TEST, PART, LAB, TOTAL, WITH, _ATTEMPT)
+ATTEMPT = "attempt"
+_WHAT = (TEST, PART, LAB, TOTAL, WITH, ATTEMPT)
 SAFETY, WAIVED = "safety", "waived"
 _KEYS = ("student", *_WHAT, "score", "worth", "total_stays", "was", "reason",
          "by", "date", SAFETY)
@@ -164,9 +164,9 @@ def _points(data: Mapping[str, Any], what: str, where: str
             raise Trouble(f'{where}: "worth" requires "test" or "part", and '
                           '"student": "*"; omit "score"')
         return Score(), number(data["worth"], f'{where}: "worth"')
-    if what in (WITH, TOTAL, _ATTEMPT) and "score" in data:
+    if what in (WITH, TOTAL, ATTEMPT) and "score" in data:
         raise Trouble(f'{where}: "{what}" takes no "score"')
-    if what in (WITH, _ATTEMPT):
+    if what in (WITH, ATTEMPT):
         if data["student"] == EVERYBODY:
             raise Trouble(f'{where}: "{what}" requires one student, not "*"')
         return Score(), None
@@ -213,7 +213,7 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
     with_safety = {lab["name"] for student in graded for lab in student.labs
                    if scoring.deduction_of(lab).percent}
     priced: Dict[str, Override] = {}
-    for over in (one for one in overrides if one.what not in (WITH, _ATTEMPT)):
+    for over in (one for one in overrides if one.what not in (WITH, ATTEMPT)):
         if over.student != EVERYBODY:
             over = dataclasses.replace(
                 over, student=directory.find(over.student, over.where))

@@ -145,7 +145,7 @@ class Term:
         late, more = lateness.resolved(late, rows, bool(inputs.rosters), {
             earlier[path]: self.penalties(path) for path in inputs.earlier})
         for other in map(Sources, inputs.earlier):  # These decide slip days.
-            warnings += other._about_unreadable(
+            warnings += other.about_unreadable(
                 one for one in other.files if one.kind != MANUAL and not (
                     one.options.get("shared") or one.options.get("course")))
         if missing:

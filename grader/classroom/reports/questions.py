@@ -11,7 +11,7 @@ from typing import List, NamedTuple, Optional
 from conclave.common.failure import GraderError
 from conclave.course import markdown, deadline_steps
 from conclave.course.course_file import BadCourse
-from conclave.course.itinerary import _QUESTION_POINTS, Deadline, Itinerary
+from conclave.course.itinerary import QUESTION_POINTS, Deadline, Itinerary
 
 from ..common.notice import notice
 from ..common.trouble import Trouble
@@ -69,7 +69,7 @@ def without_points(told: Class) -> List[Graded]:
 def is_incomplete(told: Class) -> bool:
     """Whether the table is imported, and an open warning asks for points."""
     paths = [source.path for source in told.sources.of(MANUAL)]
-    reason = manual._PENDING.format(_COLUMN)
+    reason = manual.PENDING.format(_COLUMN)
     return str(table_path(told).resolve()) in paths and any(
         reason in text for text in told.sources.review(told.warnings))
 
@@ -125,7 +125,7 @@ def write_table(told: Class) -> int:
     Returns the announced maximum."""
     announced = _announced(told)
     points = sum(part.points for part in announced) if announced \
-        else _QUESTION_POINTS
+        else QUESTION_POINTS
     path = table_path(told)
     if points:
         manual.write_template(path, f"{_COLUMN} ({points}) [team]", told.rows,

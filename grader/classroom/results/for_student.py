@@ -95,7 +95,7 @@ def adjusted(result: shown.Result, final: Final) -> shown.Result:
         score, most = final.labs[lab["name"]]
         if lab["name"] in final.safety:
             stack, deduction = final.safety[lab["name"]]
-            lab = {**with_stack(lab, stack), "safety": deduction._as_json()}
+            lab = {**with_stack(lab, stack), "safety": deduction.as_json()}
         return {**lab, "score": score, "max_score": most,
                 "tests": list(map(changed, lab["tests"]))}
 

@@ -26,7 +26,7 @@ from .drops import FORMER
 from .identity import (Index, bare_name, id_key, label, name_keys, names_of,
                        number_of, platform_of, real_name, words_of)
 from .matching import match
-from .people import _TEST_STUDENT, CANVAS, MOODLE, PLAIN, Person, Roster
+from .people import TEST_STUDENT, CANVAS, MOODLE, PLAIN, Person, Roster
 
 ABSENT = "nothing was submitted"
 _KEPT = ("name", "line", "number", "ids", "when", "until", "group", "label",
@@ -45,7 +45,7 @@ class Kept:
 
 
 def is_student(person: Person) -> bool:
-    return person.name != _TEST_STUDENT and not person.is_test_student
+    return person.name != TEST_STUDENT and not person.is_test_student
 
 
 def _flag_test_students(rows: Sequence[Graded], numbers: Container[str]
@@ -254,7 +254,7 @@ def _rank(roster: Roster) -> int:
     has_ids = any(person.id_columns for person in roster.people)
     if roster.kind != PLAIN or not has_ids:
         return 3
-    if roster._is_of_course:
+    if roster.is_of_course:
         return 0
     return 2 if any(one.when or one.until for one in roster.people) else 1
 

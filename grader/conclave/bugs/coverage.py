@@ -27,7 +27,7 @@ from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
 from ..course import discover
 from ..course.deadline_names import lab_argument
-from ..course.deadline_steps import _optional_files
+from ..course.deadline_steps import optional_files
 from ..course.discover import Course
 from ..course.spec import HUNTING, SIM
 from ..engine import workers
@@ -87,7 +87,7 @@ class ProbedLab:
                         if one.file.startswith(f"{self.folder}/")]
         texts = []
         for path in sorted((root / "solution" / self.folder).glob("*.c")):
-            if path.name in _optional_files(root / "labs" / self.folder):
+            if path.name in optional_files(root / "labs" / self.folder):
                 continue  # Only the steps' checks run it.
             file = f"{self.folder}/{path.name}"
             source = path.read_text(encoding="utf-8")
@@ -212,7 +212,7 @@ def run(root: pathlib.Path, options: argparse.Namespace, report: Report
         report.line(line)
     summary, problems = armed_faults.check(
         root, courses, every_test, options.seed,
-        surroundings._limit_jobs(options.jobs))
+        surroundings.limit_jobs(options.jobs))
     for line in ["", *problems, ""] if problems else []:
         report.line(line)
     report.line(f"{summary}.")

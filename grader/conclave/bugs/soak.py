@@ -194,7 +194,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     if options.jobs < 1 or min(options.secrets, options.variant_secrets) < 0 \
             or options.secrets + options.variant_secrets == 0:
         parser.error("at least one job and one secret are needed")
-    options.jobs = surroundings._limit_jobs(options.jobs)
+    options.jobs = surroundings.limit_jobs(options.jobs)
     return options
 
 

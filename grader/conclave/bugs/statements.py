@@ -73,7 +73,7 @@ def with_probes(source: str, statements: Sequence[Statement], first: int
     return "".join([*pieces, source[at:]])
 
 
-class Parser(c_source._Tokens):
+class Parser(c_source.Tokens):
     """Knows only as much of C as it takes to tell where statements begin."""
 
     def __init__(self, source: str):

@@ -147,7 +147,7 @@ def sandbox_for(options: argparse.Namespace, code: Code) -> str:
 def resolve(options: argparse.Namespace, code: Code) -> Settings:
     """Raises BadCourse, BadOfficial and GraderError."""
     jobs = options.jobs
-    cpus._max_workers = getattr(options, "max_workers", None)
+    cpus.max_workers = getattr(options, "max_workers", None)
     if not options.list:
         jobs = surroundings.jobs_that_fit(jobs)
     course = CourseFile() if options.bug else course_file.find(ROOT)

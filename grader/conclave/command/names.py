@@ -90,12 +90,12 @@ def _check(course: Course, word: str) -> List[Tuple[Course, Test]]:
     """The tests of a task, or of all required tasks that share a number."""
     lab, directory = course.lab, _LABS / course.lab.folder
     every = tasks.of_lab(directory)
-    meant = tasks._meant_by(directory, word)
+    meant = tasks.meant_by(directory, word)
     if not meant:
         part = _find([course], word, True)  # a course may number its parts
         if part:
             return part
-        note = tasks._number_note(directory, word)
+        note = tasks.number_note(directory, word)
         raise UsageError(f"lab {lab.name} has no task {word}" + (
             f". {note}" if note else
             f"; its tasks are {', '.join(one.word for one in every)}"
@@ -136,16 +136,16 @@ def retired(courses: Sequence[Course], names: Sequence[str]) -> List[str]:
             if folder and (note := retired_steps.note(labs[folder], label))]
 
 
-def _number_notes(courses: Sequence[Course], names: Sequence[str]
-                  ) -> List[str]:
+def number_notes(courses: Sequence[Course], names: Sequence[str]
+                 ) -> List[str]:
     """Returns a note for each number that could be taken for a position."""
     parsed = [split(name, [course.lab.folder for course in courses])
               for name in names]
     return [note for folder, word in parsed
-            if folder and (note := tasks._number_note(_LABS / folder, word))]
+            if folder and (note := tasks.number_note(_LABS / folder, word))]
 
 
-def _of_steps(lab: Lab) -> List[str]:
+def of_steps(lab: Lab) -> List[str]:
     """The names of a lab's steps, without the lab's."""
     return list(step_names.declared(_LABS / lab.folder).values())
 
@@ -212,7 +212,7 @@ def suggestion(name: str, courses: Sequence[Course], labs: bool = True) -> str:
         for test in lab.with_checks(course.tests):
             spellings.setdefault(test.name, test_id(lab, test))
             spellings[test_id(lab, test)] = test_id(lab, test)
-        for word in _of_steps(lab) if labs else ():
+        for word in of_steps(lab) if labs else ():
             spellings.setdefault(word, f"{lab.name}/{word}")
             spellings[f"{lab.name}/{word}"] = f"{lab.name}/{word}"
     alike = [one for one in spellings if ("/" in one) == ("/" in name)]

@@ -60,7 +60,7 @@ def make_order(
         is_step_check=is_one_step and settings.repeat == 1,
         supplied=settings.plan.handed_out,
         unchecked_steps={
-            course.lab.name: selection.itinerary._unchecked(course.lab.name)
+            course.lab.name: selection.itinerary.unchecked(course.lab.name)
             for course in chosen
         },
         hidden=_as_typed(settings.hidden) if settings.hidden else "",

@@ -140,7 +140,7 @@ def _select_by_name(
     )
     notes = [
         *names.retired(courses, labs),
-        *names._number_notes(courses, settings.labs),
+        *names.number_notes(courses, settings.labs),
         *names.left_out(courses, labs, chosen),
     ]
     if not settings.bug:

@@ -15,7 +15,7 @@ from . import contents
 from .surroundings import ROOT
 
 # A newer file may differ from what this process has already read.
-_SETTLED_NS = time.time_ns() - contents._SETTLED_NS
+_SETTLED_NS = time.time_ns() - contents.SETTLED_NS
 
 
 def build_word() -> str:

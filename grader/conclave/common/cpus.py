@@ -16,8 +16,8 @@ from pathlib import Path, PurePosixPath
 from typing import Optional
 
 _TASKS_OF_A_WORKER = 12  # a simulator with its nodes; a compiler has fewer
-_max_workers: Optional[int] = None  # from --jobs
-_tests_at_once = 1  # They share --jobs and the process limit.
+max_workers: Optional[int] = None  # from --jobs
+tests_at_once = 1  # They share --jobs and the process limit.
 
 
 def usable_cpus(proc: Path = Path("/proc/self")) -> int:
@@ -81,20 +81,20 @@ def _quota(directory: Path) -> Optional[float]:
     return quota_us / period_us if quota_us > 0 and period_us > 0 else None
 
 
-def _workers(cpus: int) -> int:
+def workers(cpus: int) -> int:
     """How many compilers, or simulators of one test, may run at once."""
-    if _max_workers:
-        cpus = min(cpus, _max_workers // _tests_at_once)
-    return _that_fit(cpus, _tests_at_once * _TASKS_OF_A_WORKER)
+    if max_workers:
+        cpus = min(cpus, max_workers // tests_at_once)
+    return that_fit(cpus, tests_at_once * _TASKS_OF_A_WORKER)
 
 
-def _that_fit(jobs: int, tasks_each: int) -> int:
+def that_fit(jobs: int, tasks_each: int) -> int:
     """As many of these jobs as the process limit allows, but at least one."""
-    left = _room() if jobs > 1 else None
+    left = room() if jobs > 1 else None
     return max(1, jobs if left is None else min(jobs, left // tasks_each))
 
 
-def _room() -> Optional[int]:
+def room() -> Optional[int]:
     """See surroundings.room()."""
     found = _room_of_groups()
     most, _ = resource.getrlimit(resource.RLIMIT_NPROC)
@@ -126,4 +126,4 @@ def _room_of_groups(proc: Path = Path("/proc/self")) -> list[int]:
 
 
 if __name__ == "__main__":  # the Makefile's default for -j
-    print(_workers(usable_cpus()))
+    print(workers(usable_cpus()))

@@ -31,7 +31,7 @@ import threading
 import time
 from typing import IO, Callable, Iterator, Optional, TypeVar, Union
 
-from basics.sources import _text_or_empty
+from basics.sources import text_or_empty
 
 from . import cpus
 from .failure import GraderError
@@ -145,19 +145,19 @@ def _trouble_of(folder: str) -> str:
 
 # Network file systems
 
-def _flock(file: IO[str], operation: int) -> None:
+def flock(file: IO[str], operation: int) -> None:
     """fcntl.flock, which raises Unfit if the file system has no locks."""
     try:
         fcntl.flock(file, operation)
     except BlockingIOError:
         raise
     except OSError as error:
-        raise Unfit(_lost_access() or (
+        raise Unfit(lost_access() or (
             f"cannot lock {file.name} ({error.strerror}): choose a directory "
             "on a local disk, with BUILD=DIR, DATA=DIR or --out DIR"))
 
 
-def _lost_access() -> str:
+def lost_access() -> str:
     """A sentence if the kit has become unreadable; otherwise ""."""
     try:
         os.close(os.open(__file__, os.O_RDONLY))
@@ -174,13 +174,13 @@ def _lost_access() -> str:
 def room() -> Optional[int]:
     """How many more processes and threads may be started here; None: no limit
     is known."""
-    return cpus._room()
+    return cpus.room()
 
 
-def _limit_jobs(wanted: int, tests_each: int = 1) -> int:
+def limit_jobs(wanted: int, tests_each: int = 1) -> int:
     """Applies a command's --jobs. Returns how many fit the process limit."""
-    cpus._max_workers = wanted
-    return cpus._that_fit(wanted, tests_each * TASKS_OF_A_TEST)
+    cpus.max_workers = wanted
+    return cpus.that_fit(wanted, tests_each * TASKS_OF_A_TEST)
 
 
 def jobs_that_fit(wanted: int) -> int:
@@ -244,7 +244,7 @@ def refused(said: str, status: int = 0, folder: str = "") -> Optional[Unfit]:
 def killed() -> int:
     """How many programs this system has killed so far for want of memory."""
     found = re.search(r"(?m)^oom_kill (\d+)$",
-                      _text_or_empty(pathlib.Path("/proc/vmstat")))
+                      text_or_empty(pathlib.Path("/proc/vmstat")))
     return int(found[1]) if found else 0
 
 
@@ -266,7 +266,7 @@ def cause_of(error: BaseException) -> str:
     "" if not."""
     if isinstance(error, Unfit):
         return str(error)
-    if lost := _lost_access():
+    if lost := lost_access():
         return lost
     if isinstance(error, GraderError) and error.__cause__ is not None:
         return cause_of(error.__cause__)

@@ -29,7 +29,7 @@ def _named(found: re.Match[str]) -> str:
     if is_range and "".join(labels).isdigit():
         labels += map(str, range(int(labels[0]), int(labels[1])))
     cited = [task for label in labels
-             for task in tasks._meant_by(directory, label)]
+             for task in tasks.meant_by(directory, label)]
     names = [task.name for task in tasks.of_lab(directory) if task in cited]
     page = tasks.text_of(directory / "README.md") if names else ""
     if not HEADING.search(markdown.masked(page)):

@@ -114,13 +114,13 @@ class Account:
         lines = []
         causes = [entry for entry in self.needed if not entry.output]
         for problem, remedy in _paragraphs(causes):
-            lines += _wrapped("error: ", problem, columns)
-            lines += _wrapped("  fix: ", remedy, columns)
+            lines += wrapped("error: ", problem, columns)
+            lines += wrapped("  fix: ", remedy, columns)
         lines += compiler_errors
         others = [entry for entry in self.entries
                   if entry.remedy and entry not in causes]
         for problem, remedy in _paragraphs(others):
-            lines += _wrapped(" note: ", f"{problem} {remedy}", columns)
+            lines += wrapped(" note: ", f"{problem} {remedy}", columns)
         return lines
 
 
@@ -158,7 +158,7 @@ def _problem(group: Sequence[Entry]) -> str:
     return text
 
 
-def _wrapped(label: str, text: str, columns: int) -> List[str]:
+def wrapped(label: str, text: str, columns: int) -> List[str]:
     """What the user must type is in backquotes, and stays on one line."""
     text = re.sub(r"`[^`]*`", lambda code: code[0].replace(" ", "\0"), text)
     lines = textwrap.wrap(

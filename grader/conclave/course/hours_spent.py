@@ -6,7 +6,7 @@ from __future__ import annotations
 import re
 from typing import Optional, Tuple
 
-_HEADING = "## Hours"
+HEADING = "## Hours"
 _LINE = re.compile(r"[ \t#>*_-]{0,9}hours spent[^:\n]{0,80}:(.*)", re.I)
 _NUMBER = r"(\d{1,3}(?:[.,]\d{1,2})?)"
 _UNIT = r" ?(?:h|hrs?|hours?)"
@@ -30,8 +30,8 @@ def split(text: str) -> Tuple[str, str]:
         if not value.strip("*_") and hours(rest) is not None:
             value, rest = rest.strip(), ""
         before = "".join(lines[:at])
-        if before.rstrip().endswith(_HEADING):
-            before = before.rstrip().removesuffix(_HEADING)
+        if before.rstrip().endswith(HEADING):
+            before = before.rstrip().removesuffix(HEADING)
         if not rest.strip():
             end = "\r\n" if "\r\n" in before else "\n"
             before, rest = before.rstrip() + end, ""

@@ -61,7 +61,7 @@ def of_kit(root: pathlib.Path, memo: Optional[pathlib.Path] = None,
     names = [name for one in tops for name in contents.files(one, top)
              if not name.endswith(".md") and (with_sources or not (
                  name.endswith(contents.COMPILED) or _NOT_TESTS.match(name)))]
-    table = contents._scan_with_memo(top, names, memo)
+    table = contents.scan_with_memo(top, names, memo)
     flags = {name: os.environ.get(name, "") for name in _VARIABLES}
     # make sets these two to their defaults.
     flags.update(CC=flags["CC"] or "cc", FLAVOUR=flags["FLAVOUR"] or "release")

@@ -186,7 +186,7 @@ WHOLE_NUMBER = Type(_whole_number)
 WHOLE_PERCENT = Type(_whole_percent)
 GRADE = Type(_grade)
 NAMES = Type(lambda text, _: tuple(text.replace(",", " ").split()), " ".join)
-_FILE_PATTERNS = Type(_file_patterns, ", ".join)
+FILE_PATTERNS = Type(_file_patterns, ", ".join)
 POINTS = Type(_points, _joined_pairs(", "))
 DATES = Type(lambda text, _: _pairs(text, "bob: 2027-02-08"),
              _joined_pairs("\n"))

@@ -35,7 +35,7 @@ def copies(root: Optional[pathlib.Path],
         tops.append(directory)
     entries = []
     for path in paths:
-        if strays._hidden_by(*os.path.split(path)):
+        if strays.hidden_by(*os.path.split(path)):
             continue  # It is the kit's own lab, and holds nobody's work.
         original = shown(strays.original_of(path))
         entries.append(Entry(

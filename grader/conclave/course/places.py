@@ -18,7 +18,7 @@ Place = Tuple[str, int, str]  # a file, a line and a function
 _MAX_BYTES = 1 << 22  # of a file that is read
 
 
-def _with_blocks_closed(text: str) -> str:
+def with_blocks_closed(text: str) -> str:
     """A half-typed block would hide its function and all that follow. This
     closes it at the next brace in the first column, and moves no line."""
     code = c_source.code_of(text) if text.count("{") > text.count("}") else ""
@@ -30,7 +30,7 @@ def _with_blocks_closed(text: str) -> str:
 def _functions_in(text: str, headers: Tuple[Tuple[str, str], ...]
                   ) -> Mapping[str, c_source.Function]:
     by_name = dict(headers)
-    return c_source.functions_in(_with_blocks_closed(text),
+    return c_source.functions_in(with_blocks_closed(text),
                                  lambda name: by_name.get(name, ""))
 
 

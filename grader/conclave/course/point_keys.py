@@ -12,7 +12,7 @@ from typing import Dict, List, Optional, Sequence, Set
 from basics import step_names
 
 from . import released, discover
-from .course_file import Assignment, _with_name, suggest
+from .course_file import Assignment, with_name, suggest
 from .spec import _KIT_SUFFIX, Test
 
 _ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -56,7 +56,7 @@ def matching(key: str, pattern: str, lab: str, tests: Sequence[Test]
         short = pattern.removeprefix(f"{lab}/")
         names = [test.name for test in tests]
         advice = suggest(short, names)
-        written = _with_name(lab, key, pattern)
+        written = with_name(lab, key, pattern)
         if written != pattern:
             advice = ("`points` takes only optional steps that have a check, "
                       "and `drop` only assigned ones; name tests instead")

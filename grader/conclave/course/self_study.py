@@ -16,7 +16,7 @@ from basics.atomic import replace_file
 from basics.manifest import SELF_STUDY, Trouble, digest, read_manifest
 
 ROUNDS = ".rounds"  # in labs/, while `make learn` takes two rounds
-_START = ".start"  # in labs/; names the lab of `make workspace FROM=`
+START = ".start"  # in labs/; names the lab of `make workspace FROM=`
 LINK = ".model/kit"  # grader/container reads it too
 # The files that a model answer must fit, and the code that shows it.
 _SHARED = re.compile(r"(handout/.*\.h|labs/[^/]+/([^/]+\.h|tasks\.ini)"

@@ -39,7 +39,7 @@ def messages(text: str, level: str) -> List[Message]:
     return list({one[0]: one for one in found}.values())
 
 
-def _heading(warnings: Sequence[Message]) -> str:
+def heading(warnings: Sequence[Message]) -> str:
     text = "\n".join(message[0] for message in warnings)
     return f"Compiler warnings ({warning_cost.of(text)}):"
 

@@ -57,8 +57,8 @@ def explain(test: TestResult, sources: Sources) -> None:
 
 def _locate(test: TestResult, bug: Bug) -> None:
     test.location = str(bug.place)
-    test.evidence._functions = [(place.path.rpartition("/")[2], place.function)
-                                for place in bug.stack]
+    test.evidence.functions = [(place.path.rpartition("/")[2], place.function)
+                               for place in bug.stack]
 
 
 def blame(test: TestResult, bug: Bug) -> None:
@@ -96,7 +96,7 @@ def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
     if not compiled:
         return memory + last
     room = max(3, most - len(memory) - len(last) - 1)
-    return [*memory, compiler._heading(compiled),
+    return [*memory, compiler.heading(compiled),
             *compiler.first_that_fit(compiled, room, "warning"), *last]
 
 

@@ -32,7 +32,7 @@ def _line_at(code: str, offset: int) -> int:
 
 def unclosed(source: str, line: int) -> Optional[Note]:
     """A string or a comment that starts by this line, and swallows code."""
-    for found in c_source._COMMENT.finditer(source):
+    for found in c_source.COMMENT.finditer(source):
         for pattern, text in _UNCLOSED.items():
             if re.match(pattern, found[0], re.DOTALL):
                 first = _line_at(source, found.start())

@@ -75,7 +75,7 @@ def _has_wrong_vote(failure: TestResult, trial: Trial, recipe: Recipe) -> bool:
     own = [copy.name for copy in recipe.copies]
     evidence = failure.evidence
     return evidence.wrong_voter is not None and VOTING_LAB in own[:-1] and \
-        not (trial.guests or evidence._voter_restarted and _STORE_LAB in own)
+        not (trial.guests or evidence.voter_restarted and _STORE_LAB in own)
 
 
 def _search(build: MixedBuild, trial: Trial, earlier: Sequence[str],

@@ -80,7 +80,7 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
         and not any(isinstance(event, Error) for event in history.events) \
         and not result.evidence.disk_failed \
         and all(text != "spoil" for _, _, text in scene.record.notes)
-    result.evidence._refused = disk_text._refusals(history, scene.culprit)
+    result.evidence.refused = disk_text.refusals(history, scene.culprit)
     result.evidence.has_own_files = any(
         not one.name.startswith("memstore.")
         for one in history.changes.values())
@@ -118,7 +118,7 @@ def _lost_entry_lines(lost: LostEntries, history: DiskHistory, scene: Scene,
         unsynced = []
     relevant = copy.copy(history)
     relevant.events = [event for event in history.events
-                       if not disk_text._is_fault(event)
+                       if not disk_text.is_fault(event)
                        or _has_affected(event, lost)]
     return lines + disk_text.summary(relevant, scene.ends, node, unsynced,
                                      stack_text)

@@ -24,7 +24,7 @@ _READ_BYTES = 1 << 16  # all that a pipe holds, so no line is cut
 
 def take_turns(trial: Trial) -> bool:
     """Untrusted code gets no pipe for notices (worlds/sim_process.py)."""
-    return long_upcalls._takes_turns and not (
+    return long_upcalls.takes_turns and not (
         trial.sandbox or trial.processes
     )
 

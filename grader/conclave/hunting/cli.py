@@ -94,7 +94,7 @@ def _round(part: Part, nodes: pack.Pack, bench: Bench,
            options: argparse.Namespace, report: Report) -> List[str]:
     """Plays all hunts: what there is to read."""
     played = Round(nodes, bench, options.seed, options.seeds,
-                   jobs=surroundings._limit_jobs(options.jobs))
+                   jobs=surroundings.limit_jobs(options.jobs))
     played.play(options.hunts, lambda done, of: report.live(
         f"{done} of {of} nodes"))
     return [*told.matrix(played), "", *told.remarks(played),

@@ -14,7 +14,7 @@ from typing import Any, Dict, Iterator, List, Mapping, Sequence, Set, Tuple
 from .history import Change
 from .screen import BOLD, CYAN, DIM, GREEN, PLAIN, RED, YELLOW, Line
 from .session import Session
-from .terminal import _NOTE
+from .terminal import NOTE
 
 _STYLES = {"+": GREEN, "-": RED, "@": CYAN}
 _HUNK = re.compile(r"@@ \S+ \+(\d+)")
@@ -127,8 +127,8 @@ def _annotated(row: str, count: int, note: str, width: int) -> List[Line]:
     """The note shares the row of its code if it fits."""
     gutter = f"{count}x" if count else ""
     code, style = f"{gutter:>4} {row}", _STYLES.get(row[:1], PLAIN)
-    if note and len((code + _NOTE + note).expandtabs()) <= width:
-        return [Line(code + _NOTE + note, style)]
+    if note and len((code + NOTE + note).expandtabs()) <= width:
+        return [Line(code + NOTE + note, style)]
     text = row[1:].expandtabs()
     indent = min(len(text) - len(text.lstrip()), _MAX_INDENT) + 8
     return [Line(code, style),

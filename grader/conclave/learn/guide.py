@@ -43,15 +43,15 @@ class StudentGuide(Guide):
     whole_labs: Collection[str] = ()
     show_progress: Callable[[str], None] = field(default=print)
     _assessed: Dict[str, LabResult] = field(default_factory=dict)  # by folder
-    _by_lab: Dict[str, Progress] = field(default_factory=dict)
+    by_lab: Dict[str, Progress] = field(default_factory=dict)
 
     def _progress(self, lab: str = "") -> Progress:
         """With `lab` on the route in any case."""
         from .progress import Progress
-        if lab not in self._by_lab:
-            self._by_lab[lab] = Progress(self.root, self.submission, self.plan,
-                                         lab)
-        return self._by_lab[lab]
+        if lab not in self.by_lab:
+            self.by_lab[lab] = Progress(self.root, self.submission, self.plan,
+                                        lab)
+        return self.by_lab[lab]
 
     def assess(self, lab: LabResult, is_final: bool = True) -> None:
         if lab.name not in self.whole_labs or any(
@@ -232,7 +232,7 @@ class StudentGuide(Guide):
 def _opening(progress: Progress, step: Step, seen: Collection[str]) -> Place:
     """The command names the step only if `make learn` would show another."""
     from .history import History
-    from .next_step import _unseen, candidates
+    from .next_step import unseen_steps, candidates
     previous: List[Step] = progress.steps[:progress.steps.index(step)][-1:]
     code = progress.code(step.folder)
     if code.is_started and code.has_own_design and seen and \
@@ -242,10 +242,10 @@ def _opening(progress: Progress, step: Step, seen: Collection[str]) -> Place:
         # Neither the code nor a check shows whether that step is open.
         return Place(action="find your next step.", command=progress.command)
     command = progress.command
-    if progress._bookmark.step:
+    if progress.bookmark.step:
         unseen = [other for other
-                  in _unseen(progress, History(progress).done_steps())
-                  if not progress._is_edited_since_opened(other)]
+                  in unseen_steps(progress, History(progress).done_steps())
+                  if not progress.is_edited_since_opened(other)]
         if progress.first_open(candidates(progress), True, unseen) is not step:
             command += f" TASK={step.name}"
     return Place(step.task, command=command)

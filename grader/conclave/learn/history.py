@@ -63,7 +63,7 @@ class History:
 
     def __init__(self, progress: Progress):
         self._progress, self._root = progress, progress.root
-        self.directory = progress._history
+        self.directory = progress.history_directory
         self.store = Store(self.directory)
         self._kit = self._kit_stamp()
         self.conversion_error: Optional[OSError] = None

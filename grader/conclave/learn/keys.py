@@ -116,7 +116,7 @@ class Keys:
         has_report = any(failure.problem for failure in session.failures())
         return [
             Key("n", "next", self._next, session.blockers() or session.broken()
-                or session._update() or session.is_done and (
+                or session.update() or session.is_done and (
                     session.following() or choices.offered(session))),
             Key("h", hint_page.upcoming(session) or "", self._hint,
                 hint_page.upcoming(session)),
@@ -176,7 +176,7 @@ class Keys:
 
     def _next(self) -> None:
         session = self._session
-        if session._update():
+        if session.update():
             self.wants_restart = True
         elif session.is_done and session.guessed():
             session.wants_next = True

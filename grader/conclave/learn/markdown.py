@@ -7,7 +7,7 @@ import posixpath
 import re
 from typing import List
 
-from ..course.file_account import _wrapped
+from ..course.file_account import wrapped
 
 _BLOCK = re.compile(
     r"^ *```.*\n(?P<code>(?:.*\n)*?) *```.*\n"
@@ -33,7 +33,7 @@ def render(text: str, page: str, width: int) -> List[str]:
             lines += _table(_inline(block["table"], page), width)
         elif block["text"]:
             paragraph = _inline(" ".join(block["text"].split()), page)
-            lines += _wrapped(block["marker"], paragraph, width)
+            lines += wrapped(block["marker"], paragraph, width)
         else:
             lines.append("")
     return lines
@@ -64,6 +64,6 @@ def _table(text: str, width: int) -> List[str]:
     rows.insert(1, ["-" * one for one in widths])
     return ["".join(f"  {cell:<{one}}" for cell, one in zip(cells, widths))
             .rstrip() for row in rows for cells in itertools.zip_longest(
-                *(_wrapped("", cell, one or 1)
+                *(wrapped("", cell, one or 1)
                   for cell, one in zip(row, widths)),
                 fillvalue="")]

@@ -21,7 +21,7 @@ def address_of(page: pathlib.Path) -> str:
     loop = asyncio.new_event_loop()
     address = loop.run_until_complete(Web(lambda: _read(page), None).open(0))
     threading.Thread(target=loop.run_forever, daemon=True).start()
-    return browser._forwarded(address)
+    return browser.forwarded(address)
 
 
 def _read(page: pathlib.Path) -> str:
@@ -39,7 +39,7 @@ def main() -> int:
         parser.error(f"there is no HTML file {page}")
     address = address_of(page)
     with contextlib.suppress(KeyboardInterrupt):
-        print(f"The page is at {address}{browser._tunnel(address)}\n"
+        print(f"The page is at {address}{browser.tunnel(address)}\n"
               "Press Ctrl-C to stop.", flush=True)
         browser.open_page(address)
         while True:

@@ -77,7 +77,7 @@ class Preloaded:
                 is_top = parent == str(directory)
                 paths += [pathlib.Path(parent, name) for name in names
                           if not is_top or name.endswith(_LAB_FILES)]
-        return {path: watch._state_of(path) for path in paths}
+        return {path: watch.state_of(path) for path in paths}
 
 
 @contextlib.contextmanager

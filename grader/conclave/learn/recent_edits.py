@@ -8,7 +8,7 @@ from typing import Collection, Dict, List, NamedTuple, Optional, Sequence, Set
 from basics import step_names
 
 from ..course.tasks import Task
-from ..reports.explanation import FEW_SUSPECTS, _short_list, short_path
+from ..reports.explanation import FEW_SUSPECTS, short_list, short_path
 from . import next_step
 from .code import definitions
 from .history import History
@@ -38,7 +38,7 @@ def since_done(progress: Progress, history: History, step: Step) -> Edits:
             return Edits(
                 [name for change in changes for name in change.functions],
                 f"since {step_names.shown(last.step)} was done: "
-                + _short_list(names, _MAX_CHANGED), last.step)
+                + short_list(names, _MAX_CHANGED), last.step)
     return Edits()
 
 
@@ -47,7 +47,7 @@ def latest(progress: Progress, folder: str) -> Edits:
     steps = [step for step in progress.steps if step.folder == folder]
     if not steps:
         return Edits()
-    place = next_step._place(progress)
+    place = next_step.place(progress)
     return since_done(progress, History(progress),
                       place if folder in place.stack else steps[0])
 
@@ -66,7 +66,7 @@ def purpose(progress: Progress, edits: Edits, lead: Task,
     if edits.done not in ids:
         return None
     end = ids.index(edits.done) + 1
-    last = max(end, ids.index(next_step._place(progress).id))
+    last = max(end, ids.index(next_step.place(progress).id))
     new, others = None, set(edits.functions)
     for step in progress.steps[end:last + 1]:
         own = _functions(progress, step).intersection(edits.functions)

@@ -60,7 +60,7 @@ class Saves:
         self._likely: watch.Snapshot = {}
         self._needed: watch.Snapshot = {}
         self._polls = [
-            _Poll(lambda: _differs(self._likely), watch._GLANCE_S, 0.008),
+            _Poll(lambda: _differs(self._likely), watch.GLANCE_S, 0.008),
             _Poll(lambda: _differs(self._needed), watch.POLL_S / 2, 0.003),
             _Poll(self.has_changed, watch.POLL_S, 0.003)]
 
@@ -114,5 +114,5 @@ class Saves:
 
 
 def _differs(files: watch.Snapshot) -> bool:
-    return any(watch._state_of(path) != state
+    return any(watch.state_of(path) != state
                for path, state in files.items())

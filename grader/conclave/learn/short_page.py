@@ -33,14 +33,14 @@ def result(session: Session, width: int, height: int) -> List[Line]:
         return screen.fold(screen.result(session), width)
     parts = [*_parts(outcome, session.shows_hint(outcome)),
              *_warning_parts(session)]
-    changes = screen._changed_functions(session) \
+    changes = screen.changed_functions(session) \
         if outcome.test and not session.is_outdated else ""
     if changes:
         parts.append(Part("changed", changes))
-        if screen._is_regression(session, outcome):
-            parts.append(Part(REGRESSION, screen._REGRESSION))
-    before = screen.fold([*screen._missing_code(session), Line()], width)
-    after = screen.fold(screen._successes(session), width)
+        if screen.is_regression(session, outcome):
+            parts.append(Part(REGRESSION, screen.REGRESSION))
+    before = screen.fold([*screen.missing_code(session), Line()], width)
+    after = screen.fold(screen.successes(session), width)
     rows = height - (len(before) - 1) - len(after)
     lines = [*before, *fitting.fit(parts, width, rows), *after]
     if session.is_outdated:
@@ -69,7 +69,7 @@ def _warning_parts(session: Session) -> List[Part]:
     compiled = ["\n".join(message[:_MESSAGE_LINES])
                 for message in (*new, *old)]
     if compiled:
-        compiled[0] = f"{compiler._heading([*new, *old])}\n{compiled[0]}"
+        compiled[0] = f"{compiler.heading([*new, *old])}\n{compiled[0]}"
     others = [part.text for part in layout.parts(
         WARNINGS, session.outcome.warnings if session.outcome else ())]
     if not new:

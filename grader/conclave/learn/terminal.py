@@ -13,7 +13,7 @@ from typing import Iterator, List, Sequence, Tuple
 from .screen import PLAIN, YELLOW, Line
 
 DEFAULT_SIZE = 100, 40
-_NOTE = "   => "  # between a line of code and its values, which are yellow
+NOTE = "   => "  # between a line of code and its values, which are yellow
 # The alternate screen, without a cursor and without line wrapping. Pasted
 # text is marked, so that its letters do not act as keys.
 _ENTER = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[?2004h"
@@ -125,7 +125,7 @@ def _is_in_background() -> bool:
 def _paint(line: Line) -> str:
     if os.environ.get("NO_COLOR"):
         return line.text
-    code, mark, note = line.text.rpartition(_NOTE)
+    code, mark, note = line.text.rpartition(NOTE)
     if mark and line.style != YELLOW:
         return _paint(Line(code, line.style)) \
             + _paint(Line(mark + note, YELLOW))

@@ -26,7 +26,7 @@ def lines(session: Session) -> List[str]:
     new, old = by_age(session)
     if not (new or old):
         return list(session.outcome.warnings)
-    compiled = [compiler._heading([*new, *old]),
+    compiled = [compiler.heading([*new, *old]),
                 *compiler.first_that_fit([*new, *old], _MAX_ROWS, "warning")]
     others = session.outcome.warnings
     return [*compiled, *others] if new else [*others, *compiled]

@@ -75,7 +75,7 @@ class Crash:
 
 
 @dataclass
-class _Replacement:
+class Replacement:
     """The test has changed or removed a file."""
 
     time_us: int
@@ -87,7 +87,7 @@ class _Replacement:
 
 
 @dataclass(frozen=True)
-class _Recovery:
+class Recovery:
     """A node's store has recovered a log that ends with this entry."""
 
     time_us: int
@@ -98,7 +98,7 @@ class _Recovery:
 
 
 Event = Union[Change, Sync, Error, Crash]
-_Effect = Union[Change, Sync, Crash, _Replacement, _Recovery]
+Effect = Union[Change, Sync, Crash, Replacement, Recovery]
 
 
 class DiskHistory:
@@ -111,10 +111,10 @@ class DiskHistory:
         self._syncs: Dict[Tuple[int, str], Sync] = {}     # by node and id
         self._uncovered: Dict[Tuple[int, int], List[Change]] = {}  # by file
         self._losses: List[Loss] = []  # of the latest crash or failed sync
-        self._effects: List[_Effect] = []  # A sync takes effect at its end.
-        self._without_data: Dict[int, Deque[Union[Change, _Replacement]]] = \
+        self._effects: List[Effect] = []  # A sync takes effect at its end.
+        self._without_data: Dict[int, Deque[Union[Change, Replacement]]] = \
             defaultdict(deque)  # by node
-        self._refused: List[Tuple[str, Error]] = []  # with their outcomes
+        self.refused: List[Tuple[str, Error]] = []  # with their outcomes
         for line in lines:
             time, node, what, *words = line.split()
             self._add(int(time), int(node), what, words)
@@ -145,7 +145,7 @@ class DiskHistory:
             self.events.append(Error(time_us, node, words[0], _name(words[1]),
                                      words[2] == "full"))
         elif what == "refused":
-            self._refused.append(
+            self.refused.append(
                 (words[2], Error(time_us, node, words[0], words[1], False)))
         elif what == "crash":
             crash = Crash(time_us, node, words[0] == "power")
@@ -156,18 +156,18 @@ class DiskHistory:
             self._lose(self.changes[node, int(words[0])], int(words[1]))
         elif what in ("put", "drop"):
             length = int(words[1]) if what == "put" else 0
-            self._add_edit(_Replacement(time_us, node, words[0], length,
-                                        what == "drop"))
+            self._add_edit(Replacement(time_us, node, words[0], length,
+                                       what == "drop"))
         elif what == "data":
             self._without_data[node].popleft().data = \
                 bytes.fromhex("".join(words))
         elif what == "recovered":
-            self._effects.append(_Recovery(time_us, node, int(words[1]),
-                                           int(words[2]), words[0] == "copy"))
+            self._effects.append(Recovery(time_us, node, int(words[1]),
+                                          int(words[2]), words[0] == "copy"))
         elif what == "overflow":
             self.is_complete = False
 
-    def _add_edit(self, edit: Union[Change, _Replacement]) -> None:
+    def _add_edit(self, edit: Union[Change, Replacement]) -> None:
         self._effects.append(edit)
         if edit.size:
             self._without_data[edit.node].append(edit)

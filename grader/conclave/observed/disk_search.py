@@ -10,13 +10,13 @@ from dataclasses import dataclass, field
 from typing import (Dict, Iterable, Iterator, List, Optional, Sequence, Set,
                     Tuple, Union)
 
-from .disk_events import Change, Crash, Sync, _Effect, _Replacement
+from .disk_events import Change, Crash, Sync, Effect, Replacement
 
 _MAX_BYTES = 64 << 20  # of all writes together, and of one file
 _FRAGMENT_BYTES = 8
 _MAX_CHANCE = 1 / 200  # that a short command would appear in random bytes
 
-_Edit = Union[Change, _Replacement]
+_Edit = Union[Change, Replacement]
 
 
 @dataclass(frozen=True, eq=False)
@@ -43,7 +43,7 @@ class Copy:
     offset: int
     name: str         # of its file, when the copy last existed
     is_certain: bool  # otherwise these bytes may be there by chance
-    destroyed_by: Optional[_Effect] = None
+    destroyed_by: Optional[Effect] = None
     destroyed_at: int = 0   # the position of that effect
     is_write_intact: bool = True  # also the bytes that were written with it
 
@@ -55,7 +55,7 @@ class DiskSearch:
     """The files that a node sees after some effects, and all copies of the
     wanted commands. `known` has every command that the node has received."""
 
-    def __init__(self, effects: Sequence[_Effect], wanted: Iterable[Wanted],
+    def __init__(self, effects: Sequence[Effect], wanted: Iterable[Wanted],
                  known: Sequence[Wanted]):
         self.copies: Dict[Wanted, List[Copy]] = {
             command: [] for command in wanted}
@@ -93,11 +93,11 @@ class DiskSearch:
                 return True
         return False
 
-    def _apply(self, effect: _Effect) -> Set[_File]:
+    def _apply(self, effect: Effect) -> Set[_File]:
         """Returns the files whose name or content may have changed."""
         if isinstance(effect, (Crash, Sync)):
             return self._undo(effect)
-        if not isinstance(effect, (Change, _Replacement)):
+        if not isinstance(effect, (Change, Replacement)):
             return set()
         file = self._names.get(effect.name) or _File()
         changed = {file}
@@ -105,10 +105,10 @@ class DiskSearch:
             self._files[effect.number] = file
             if effect.to in self._names:
                 changed.add(self._names[effect.to])
-        if isinstance(effect, _Replacement) or not effect.file:
+        if isinstance(effect, Replacement) or not effect.file:
             self._namings.append((effect, file))
             self._rename(effect, file)
-        if isinstance(effect, _Replacement) or effect.file:
+        if isinstance(effect, Replacement) or effect.file:
             file.edits.append(effect)
             self._edit(file.content, effect)
         if isinstance(effect, Change) and effect.data:
@@ -131,7 +131,7 @@ class DiskSearch:
         return {file for _, file in self._namings}
 
     def _rename(self, naming: _Edit, file: _File) -> None:
-        if isinstance(naming, _Replacement):
+        if isinstance(naming, Replacement):
             new_name = "" if naming.is_removal else naming.name
         elif naming.number in self._kept_bytes:
             return
@@ -142,7 +142,7 @@ class DiskSearch:
             self._names[new_name] = file
 
     def _edit(self, content: bytearray, edit: _Edit) -> None:
-        if isinstance(edit, _Replacement):
+        if isinstance(edit, Replacement):
             content[:] = (edit.data or b"").ljust(edit.size, b"\0")
             return
         kept_bytes = self._kept_bytes.get(edit.number)
@@ -179,7 +179,7 @@ class DiskSearch:
                 if is_certain:
                     break
 
-    def _check_copies(self, file: _File, effect: _Effect,
+    def _check_copies(self, file: _File, effect: Effect,
                       position: int) -> None:
         """A crash can also bring a copy back, by undoing what destroyed it."""
         if not file.copies:
@@ -195,16 +195,16 @@ class DiskSearch:
                 copy.destroyed_by, copy.destroyed_at = effect, position
 
 
-def can_search(effects: Sequence[_Effect]) -> bool:
+def can_search(effects: Sequence[Effect]) -> bool:
     """Whether the record determines the files, and they are not too large."""
     total_bytes = 0
     has_unsynced = False  # A test replaces only the durable part of a file.
     for effect in effects:
         if isinstance(effect, Crash):
             has_unsynced = not effect.loses_power
-        if isinstance(effect, _Replacement) and has_unsynced:
+        if isinstance(effect, Replacement) and has_unsynced:
             return False
-        if isinstance(effect, (Change, _Replacement)):
+        if isinstance(effect, (Change, Replacement)):
             total_bytes += effect.size
             if effect.size and effect.data is None:
                 return False

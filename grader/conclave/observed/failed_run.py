@@ -88,7 +88,7 @@ class FailedRun:
     proof: Collection[int] = ()           # frame numbers
     subject: Tuple[str, int] = ("", 0)    # as the check named it
     is_about_reply: bool = False          # the wrong reply came at end_us
-    _lost: Optional[LostEntries] = None   # in a restart
+    lost: Optional[LostEntries] = None   # in a restart
 
     @cached_property
     def calls(self) -> List[Call]:

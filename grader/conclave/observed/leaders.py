@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import AbstractSet, Dict, Iterator, Optional, Tuple, TypeVar
 
-from .afterwards import _leads, _Votes
+from .afterwards import leads, Votes
 from .frames import Frame, Method
 from .record import Act, Violation
 
@@ -38,7 +38,7 @@ class LeaderChecks:
         # The voters in the log that ends with an index and a term.
         self._voters_at: Dict[Tuple[int, int], Voters] = {}
         self._first_voters = first_voters
-        self._votes = _Votes()
+        self._votes = Votes()
         self._campaigns: Dict[int, Frame] = {}  # each node's latest request
         self._highest_term = 0  # of any candidate or leader
         self._first_append: Optional[Frame] = None  # of the latest leader
@@ -65,7 +65,7 @@ class LeaderChecks:
             return
         if frame.method == Method.REQUEST_VOTE:
             self._campaigns[frame.frm] = frame
-        elif _leads(frame):
+        elif leads(frame):
             yield from self._too_few_votes(frame)
         else:
             return

@@ -9,8 +9,8 @@ from typing import List, Optional, Sequence, Tuple, Union
 
 from .disk_search import Copy, DiskSearch, can_search
 from .promised_entries import Entry, Promises
-from .disk_events import (Change, Crash, Loss, Sync, _Effect, _Recovery,
-                          _Replacement)
+from .disk_events import (Change, Crash, Loss, Sync, Effect, Recovery,
+                          Replacement)
 from .failed_run import FailedRun
 from .record import RESTORE, SNAPSHOT
 
@@ -47,14 +47,14 @@ class LostEntry:
 class LostEntries:
     """What one restart lost."""
 
-    recovery: _Recovery
+    recovery: Recovery
     since_us: int             # when the first of them reached the node
     entries: List[LostEntry]  # by index
     subject: LostEntry        # the one that the failure is about
     # The crashes and failed syncs that can have contributed.
     faults: List[Union[Crash, Sync]]
     crashes_us: List[int]     # all those of the node
-    power_failure: Optional[_Effect]  # the imagined one, if a copy recovered
+    power_failure: Optional[Effect]  # the imagined one, if a copy recovered
 
     def telling_runs(self) -> List[List[LostEntry]]:
         """The consecutive entries with one fate that explain the failure: the
@@ -106,37 +106,37 @@ def find(run: FailedRun, rule: str, named: int, unsynced: Sequence[Change]
     return None
 
 
-def _lacks(recovery: _Recovery, entry: Entry) -> bool:
+def _lacks(recovery: Recovery, entry: Entry) -> bool:
     is_promised = recovery.is_copy \
         or (entry.promised_us or 0) <= recovery.time_us
     return is_promised and (entry.index > recovery.last_index
                             or entry.term > recovery.last_term)
 
 
-def _first_to_lack(run: FailedRun, last: _Recovery, entry: Entry) -> _Recovery:
+def _first_to_lack(run: FailedRun, last: Recovery, entry: Entry) -> Recovery:
     """Goes back through the restarts, unless the test has changed the disk."""
     first = last
     for effect in reversed(run.disks._effects):
         if effect.node != last.node or effect.time_us >= last.time_us:
             continue
-        if isinstance(effect, _Replacement):
+        if isinstance(effect, Replacement):
             break
-        if isinstance(effect, _Recovery) and not effect.is_copy:
+        if isinstance(effect, Recovery) and not effect.is_copy:
             if not _lacks(effect, entry):
                 break
             first = effect
     return first
 
 
-def _recoveries(run: FailedRun, rule: str) -> List[_Recovery]:
+def _recoveries(run: FailedRun, rule: str) -> List[Recovery]:
     """Each node's last restart, and its last copy if no sync has followed."""
     restarts, copies = {}, {}
     for effect in run.disks._effects:
         if effect.time_us > run.end_us:
             continue
-        if isinstance(effect, _Recovery) and not effect.is_copy:
+        if isinstance(effect, Recovery) and not effect.is_copy:
             restarts[effect.node] = effect
-        elif isinstance(effect, _Recovery) and rule in _COPY_RULES:
+        elif isinstance(effect, Recovery) and rule in _COPY_RULES:
             copies[effect.node] = effect
         elif isinstance(effect, (Sync, Crash)):
             copies.pop(effect.node, None)
@@ -144,11 +144,11 @@ def _recoveries(run: FailedRun, rule: str) -> List[_Recovery]:
             if rule or run.culprit in (None, recovery.node)]
 
 
-def _effects_before(run: FailedRun, recovery: _Recovery,
-                    unsynced: Sequence[Change]) -> List[_Effect]:
+def _effects_before(run: FailedRun, recovery: Recovery,
+                    unsynced: Sequence[Change]) -> List[Effect]:
     """Those that made the disk which the recovery found, without its own. A
     copy starts from the disk that a power failure would leave now."""
-    effects: List[_Effect] = []
+    effects: List[Effect] = []
     for effect in run.disks._effects:
         if effect is recovery and not recovery.is_copy:
             while effects and (isinstance(effects[-1], Change) or isinstance(
@@ -162,7 +162,7 @@ def _effects_before(run: FailedRun, recovery: _Recovery,
     return [*effects, Crash(run.end_us, recovery.node, True, losses)]
 
 
-def _explain(run: FailedRun, recovery: _Recovery, effects: List[_Effect],
+def _explain(run: FailedRun, recovery: Recovery, effects: List[Effect],
              promises: Promises, missing: List[Entry], named: int
              ) -> Optional[LostEntries]:
     missing = [entry for position, entry in enumerate(missing)
@@ -173,7 +173,7 @@ def _explain(run: FailedRun, recovery: _Recovery, effects: List[_Effect],
     is_disk_whole = not fates.is_damaged_by_test(since_us)
     for entry in missing:
         fate, copy = fates.of(entry)
-        if copy and isinstance(copy.destroyed_by, _Replacement):
+        if copy and isinstance(copy.destroyed_by, Replacement):
             continue
         if fate in (Fate.ON_DISK, Fate.UNKNOWN):
             faults += _undoing(effects, entry)
@@ -197,7 +197,7 @@ def _explain(run: FailedRun, recovery: _Recovery, effects: List[_Effect],
                        crashes_us, effects[-1] if recovery.is_copy else None)
 
 
-def _undoing(effects: Sequence[_Effect], entry: Entry
+def _undoing(effects: Sequence[Effect], entry: Entry
              ) -> List[Union[Crash, Sync]]:
     """The faults that undid a change which preceded the entry's promise."""
     return [effect for effect in effects if isinstance(effect, (Crash, Sync))
@@ -210,8 +210,8 @@ def _undoing(effects: Sequence[_Effect], entry: Entry
 class _Fates:
     """What the search can tell about each missing entry."""
 
-    def __init__(self, run: FailedRun, recovery: _Recovery,
-                 effects: List[_Effect], promises: Promises,
+    def __init__(self, run: FailedRun, recovery: Recovery,
+                 effects: List[Effect], promises: Promises,
                  missing: Sequence[Entry]):
         self._effects = effects
         self._snapshot_index = max(
@@ -232,7 +232,7 @@ class _Fates:
         for effect in self._effects:
             if isinstance(effect, Change):
                 written |= {effect.name, effect.to}
-            elif isinstance(effect, _Replacement) and effect.name in written \
+            elif isinstance(effect, Replacement) and effect.name in written \
                     and effect.time_us >= since_us:
                 return True
         return False

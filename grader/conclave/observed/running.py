@@ -12,10 +12,10 @@ from typing import Dict, Iterator, List, Mapping, Optional, Set, Tuple
 
 from .acts import _parse
 from .afterwards import (
-    _other_than_elsewhere,
-    _out_of_order,
-    _two_leaders,
-    _two_votes,
+    other_than_elsewhere,
+    out_of_order,
+    two_leaders,
+    two_votes,
 )
 from .frames import Frame
 from .record import RESTORE, SNAPSHOT, Act, Violation
@@ -72,8 +72,8 @@ class RunningChecks:
     def check_frame(self, frame: Frame) -> Iterator[Violation]:
         if self._groups[frame.frm] != self._groups[frame.to] or not frame.msg:
             return
-        yield from _two_leaders([frame], self._groups, self._leaders)
-        yield from _two_votes([frame], self._votes)
+        yield from two_leaders([frame], self._groups, self._leaders)
+        yield from two_votes([frame], self._votes)
         if len(self._leaders) > _MAX_TERMS:
             del self._leaders[next(iter(self._leaders))]
         if len(self._votes) > _MAX_TERMS:
@@ -85,14 +85,14 @@ class RunningChecks:
 
     def check_acts(self, node: int, acts: List[Act]) -> Iterator[Violation]:
         group, applied = self._groups[node], self._applied[node]
-        yield from _other_than_elsewhere({node: acts}, 0, self._first[group],
-                                         self._restored)
+        yield from other_than_elsewhere({node: acts}, 0, self._first[group],
+                                        self._restored)
         steps = [act for act in acts if act.kind != SNAPSHOT]
         if not steps:
             return
         if applied is None:
             applied = steps[0].index - 1
-        yield from _out_of_order(node, [Act(RESTORE, applied), *steps], 0)
+        yield from out_of_order(node, [Act(RESTORE, applied), *steps], 0)
         self._applied[node] = steps[-1].index
         if len(self._first[group]) > 3 * _NEAR * len(self._groups):
             self._forget(group)

@@ -10,7 +10,7 @@ from typing import (Collection, Dict, Iterator, List, Mapping, NamedTuple,
                     Optional, Sequence, Tuple)
 
 from . import tag_rows
-from .shapes import Box, _tips, _width, path, svg, text
+from .shapes import Box, tips, letter_width, path, svg, text
 
 HEIGHT, NODES_WIDTH, _WIDTH = 462, 128, 1070  # without the legend
 MOST_EVENTS = 400
@@ -63,7 +63,7 @@ def _size(event: Event) -> complex:
     if not event.tag:
         return 8 + 8j
     lines = _lines(event.tag)
-    widest = max(sum(map(_width, line)) for line in lines)
+    widest = max(sum(map(letter_width, line)) for line in lines)
     return complex(max(14 + .92 * widest, widest + 6) // 2 * 2,
                    8 + 18 * len(lines))
 
@@ -149,7 +149,7 @@ def _arrow(event: Event, source: Box, target: Box,
     return (f'<g class="sent" data-key="m{event.frame}" tabindex="-1" '
             f'role="img" aria-label="{escape(event.detail or str(event))}">'
             f'<path class="arrow {style}" {curve}<path class="reach" {curve}'
-            + "".join(_tips(style, via[1], end, event.fate == "lost"))
+            + "".join(tips(style, via[1], end, event.fate == "lost"))
             + "</g>")
 
 
@@ -221,7 +221,7 @@ def _shapes(boxes: Mapping[Event, Box]) -> Iterator[str]:
     """Faults and repairs have their own style, which no lab's tag has."""
     for event, box in boxes.items():
         if event.tag:
-            shape = tag_rows._shape(event.tag, box, *_lines(event.tag))
+            shape = tag_rows.shape(event.tag, box, *_lines(event.tag))
             is_fault = event.node is None or event.is_running is not None
             yield f'<g class="injected">{shape}</g>' if is_fault else shape
         elif event.fate == "delivered":

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Iterable, Iterator, Mapping, NamedTuple, Sequence, Tuple
 
 from ..common.failure import GraderError
-from .shapes import Box, _fits, _width, text
+from .shapes import Box, fits, letter_width, text
 
 # With its outline in live.css, this radius gives each color a distinct shape.
 _RADII = {"blue": 2, "green": 2, "red": 2, "gray": 2, "amber": 16,
@@ -42,17 +42,17 @@ class Timeline:
     to_s: float
     bars: Mapping[int, Sequence[Bar]]  # Each of these nodes gets a lane.
 
-    def _visible(self, node: int) -> Iterator[Bar]:
+    def visible(self, node: int) -> Iterator[Bar]:
         for from_s, to_s, tag in self.bars.get(node, ()):
             if to_s >= self.from_s and from_s <= self.to_s:
                 yield Bar(max(from_s, self.from_s), min(to_s, self.to_s), tag)
 
 
-def _shape(tag: Tag, box: Box, *lines: str) -> str:
+def shape(tag: Tag, box: Box, *lines: str) -> str:
     room = max(11, int(box.size.real) - 4)
     parts = [box.rect(min(_RADII[tag.color], int(box.size.imag / 2)))]
     for number, line in enumerate(lines):
-        most = len(line) if _fits(line, room) else room // 8
+        most = len(line) if fits(line, room) else room // 8
         at = box.center + 18j * (number - (len(lines) - 1) / 2)
         parts.append(text(at, line, "small", most, room))
     return f'<g class="tag {tag.color}">{"".join(parts)}</g>'
@@ -62,7 +62,7 @@ def row(tags: Sequence[Tag], center: complex, width: float) -> Iterator[str]:
     for place, tag in enumerate(tags):
         pitch = width / len(tags)
         at = center + pitch * (place - (len(tags) - 1) / 2)
-        yield _shape(tag, Box(at, max(1, pitch - 3) + 19j), str(tag.label))
+        yield shape(tag, Box(at, max(1, pitch - 3) + 19j), str(tag.label))
 
 
 def lanes(timeline: Timeline, width: int) -> Iterator[Tuple[int, str]]:
@@ -76,12 +76,12 @@ def lanes(timeline: Timeline, width: int) -> Iterator[Tuple[int, str]]:
         lane = Box((width + _LANES_X) / 2,
                    complex(width - _LANES_X, height - 5))
         parts = [text(20, node, "large bold dim"), lane.rect(2, "slot")]
-        for from_s, to_s, tag in timeline._visible(node):
+        for from_s, to_s, tag in timeline.visible(node):
             x = _LANES_X + scale * ((from_s + to_s) / 2 - timeline.from_s)
             size = complex(max(1, scale * (to_s - from_s) - 3), height - 7)
             label = str(tag.label)
-            parts.append(_shape(tag, Box(x, size),
-                                label if _fits(label, size.real - 5) else ""))
+            parts.append(shape(tag, Box(x, size),
+                               label if fits(label, size.real - 5) else ""))
         yield height, "".join(parts)
 
 
@@ -89,11 +89,11 @@ def legend(tags: Iterable[Tag], width: int) -> Iterator[Tuple[int, str]]:
     x, line = 0, ""
     kinds = {(tag.meaning, tag.color) for tag in tags if tag.meaning}
     for meaning, color in sorted(kinds):
-        room = min(width - 32, sum(map(_width, meaning)))
+        room = min(width - 32, sum(map(letter_width, meaning)))
         if x + 32 + room > width:
             yield 24, line
             x, line = 0, ""
-        line += _shape(Tag("", color), Box(x + 13, 24 + 15j), "")
+        line += shape(Tag("", color), Box(x + 13, 24 + 15j), "")
         line += text(x + 32, meaning, "left dim small", room=room)
         x += room + 38
     if line:

@@ -125,7 +125,7 @@ def _lanes(view: View) -> Iterator[str]:
     if timeline:
         for node in sorted(timeline.bars):
             bars = [f"{bar.tag} from {bar.from_s:.1f} to {bar.to_s:.1f} s"
-                    for bar in timeline._visible(node)] or ["nothing"]
+                    for bar in timeline.visible(node)] or ["nothing"]
             yield f"{timeline.title}, node {node}: {'; '.join(bars)}."
 
 

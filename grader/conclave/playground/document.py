@@ -19,7 +19,7 @@ def _part(name: str) -> str:
     return (_PAGE / name).read_text(encoding="utf-8")
 
 
-def _picture_style() -> str:
+def picture_style() -> str:
     """It starts with the colors of the demo and the debugger."""
     light, dark = re.findall(r":root \{.*?\}",
                              _part("../../reports/page/common.css"), re.S)
@@ -29,7 +29,7 @@ def _picture_style() -> str:
 
 def html(data: Dict[str, Any]) -> str:
     """`data` is a `Setup` of page/api.js."""
-    parts = {"STYLE": _picture_style() + _part("../../reports/page/access.css")
+    parts = {"STYLE": picture_style() + _part("../../reports/page/access.css")
              + _part("play.css"),
              "SCRIPT": bundle(_PAGE / "main.js"), "DATA": embed(data)}
     return re.sub(r"@(STYLE|SCRIPT|DATA)@", lambda found: parts[found[1]],
@@ -61,4 +61,4 @@ def step(title: str, stops: Sequence[int], line: int,
 def figure(question: str, answers: Sequence[str], view: View) -> str:
     """An SVG file of a step that asks a question."""
     lettered = map("{}. {}".format, string.ascii_uppercase, answers)
-    return picture.figure(view, [question, *lettered], _picture_style())
+    return picture.figure(view, [question, *lettered], picture_style())

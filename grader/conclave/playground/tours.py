@@ -63,7 +63,7 @@ def text_of(name: str) -> str:
     return (_HERE / "scripts" / f"{name}.scenario").read_text(encoding="utf-8")
 
 
-def _recording(name: str) -> pathlib.Path:
+def recording(name: str) -> pathlib.Path:
     return _HERE / "recordings" / f"{name}.jsonl"
 
 
@@ -106,7 +106,7 @@ def page_of(recording: pathlib.Path, remark: str) -> str:
 
 @functools.lru_cache(maxsize=None)
 def page(name: str) -> str:
-    return page_of(_recording(name), f"To take over: make play TOUR={name}")
+    return page_of(recording(name), f"To take over: make play TOUR={name}")
 
 
 def pages() -> Dict[str, str]:
@@ -126,7 +126,7 @@ def tour_for(root: pathlib.Path,
         path = root / build_word() / "tours" / path.name
         path.parent.mkdir(parents=True, exist_ok=True)
         replace_file(path, page(name))
-    return _rows(_recording(name))[0], path
+    return _rows(recording(name))[0], path
 
 
 def generated(runner: Runner, *names: str) -> Dict[pathlib.Path, str]:
@@ -139,7 +139,7 @@ def generated(runner: Runner, *names: str) -> Dict[pathlib.Path, str]:
         captions = scenario.captions()
         steps = dict(zip(captions, runner.run(scenario, *captions,
                                               has_films=True)))
-        files[_recording(name)] = recorded(
+        files[recording(name)] = recorded(
             scenario.title,
             ((line, captions[line], steps[line]) for line in steps),
             scenario.questions)

@@ -11,7 +11,7 @@ import pathlib
 import re
 from typing import Optional
 
-from basics.sources import _text_or_empty
+from basics.sources import text_or_empty
 
 SYSTEM = pathlib.Path("/")  # tests have another
 _REFUSED = re.compile(r"namespace|uid map|RTM_NEW|Operation not permitted"
@@ -35,7 +35,7 @@ def namespaces(said: str) -> str:
     if not _REFUSED.search(said):
         return f"bubblewrap is installed, but does not work ({said})"
     for name, value, cause, cure in _SETTINGS:
-        if _text_or_empty(SYSTEM / "proc/sys" / name).strip() == value:
+        if text_or_empty(SYSTEM / "proc/sys" / name).strip() == value:
             return (f"bubblewrap is installed, but {cause}: run sudo sysctl "
                     f"-w {cure}, or grade as root")
     if any((SYSTEM / name).exists() for name in _OF_CONTAINERS):

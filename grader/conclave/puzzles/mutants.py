@@ -85,7 +85,7 @@ def of_file(name: str, text: str) -> List[Mutant]:
             if not _NOISE.search(one.old)]
 
 
-class _File(c_source._Tokens):
+class _File(c_source.Tokens):
     """Finds the changes to one file."""
 
     def __init__(self, name: str, text: str):

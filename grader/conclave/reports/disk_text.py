@@ -77,17 +77,17 @@ def timeline_rows(history: DiskHistory) -> List[List[object]]:
     return [[event.time_us,
              event.ended_us if isinstance(event, Sync)
              else event.time_us, event.node,
-             "fault" if _is_fault(event) else
+             "fault" if is_fault(event) else
              "sync" if isinstance(event, Sync) else "change", describe(event)]
             for event in history.events
             if not isinstance(event, Crash) or event.losses]
 
 
-def _refusals(history: DiskHistory, culprit: Optional[int]) -> Dict[str, str]:
+def refusals(history: DiskHistory, culprit: Optional[int]) -> Dict[str, str]:
     """By outcome, the last few operations that got it. The very last may be
     harmless, such as the removal of a file that need not exist."""
     found: Dict[str, List[str]] = {}
-    for outcome, error in history._refused if history.is_complete else ():
+    for outcome, error in history.refused if history.is_complete else ():
         if culprit in (None, error.node):
             found.setdefault(outcome, []).append(
                 f"{_noun(error.kind)} of {error.name}")
@@ -96,7 +96,7 @@ def _refusals(history: DiskHistory, culprit: Optional[int]) -> Dict[str, str]:
         for outcome, texts in found.items()}
 
 
-def _is_fault(event: Event) -> bool:
+def is_fault(event: Event) -> bool:
     return isinstance(event, (Error, Crash)) or \
         isinstance(event, Sync) and event.has_failed
 
@@ -190,7 +190,7 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
 
 def faults_in(history: DiskHistory, is_shown: Callable[[Crash], bool]
               ) -> List[Event]:
-    return [event for event in history.events if _is_fault(event)
+    return [event for event in history.events if is_fault(event)
             and (not isinstance(event, Crash) or is_shown(event))]
 
 

@@ -61,7 +61,7 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
                                      f"{other.name}, which still has a stub.")
     is_general = not step.code or \
         step not in tasks.owners(telling.assignment(lab).parent, test.name)
-    if is_general and test.evidence._functions:
+    if is_general and test.evidence.functions:
         on_rule = _steps_about(lab.folder, {test.headline.broken})
         for some in [other for other in needed if other in on_rule], needed:
             if lead := _by_function(test, some[::-1]):
@@ -142,7 +142,7 @@ def _steps_about(folder: str, rules: Set[str]) -> List[Task]:
 def _by_function(test: TestResult, steps: Sequence[Task]) -> Optional[Lead]:
     """The first of `steps` that edits the most suspect function."""
     where = "is a suspect" if test.suspects else "was on the call stack"
-    for file, function in test.evidence._functions:
+    for file, function in test.evidence.functions:
         for step in steps:
             if (file, function) in step.code and not step.optional:
                 return Lead(step, f"{step.name} edits {function}, which "

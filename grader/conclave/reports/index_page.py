@@ -27,14 +27,14 @@ def write_index(folder: pathlib.Path, grade: Grade) -> None:
 
 def index(grade: Json, about: str, pages: Container[str]) -> str:
     """The page of a grade as JSON. Tests link to those in `pages`."""
-    return _document(
+    return document(
         causes.total(grade, grade["score"], grade["max_score"]),
         f"{about}. The name of a failed test links to its timeline.",
         _causes(grade, pages) + _adjustments(grade)
         + "".join(_lab(lab, pages) for lab in grade["labs"]))
 
 
-def _document(title: str, about: str, body: str) -> str:
+def document(title: str, about: str, body: str) -> str:
     """A self-contained page without scripts. Only `body` is HTML."""
     parts = {"STYLE": (_PARTS / "index.css").read_text(encoding="utf-8"),
              "TITLE": escape(title), "ABOUT": escape(about), "BODY": body}

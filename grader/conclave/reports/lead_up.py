@@ -6,16 +6,16 @@ from typing import Iterable, List, Tuple
 
 from ..course.results import TestResult
 from ..observed import exchanges
-from .explanation import LABEL_WIDTH, Fields, _indented, fit
+from .explanation import LABEL_WIDTH, Fields, indented, fit
 
 
 def add_to(full: Fields, test: TestResult, columns: int) -> None:
     """Adds both fields."""
     evidence, width = test.evidence, columns - LABEL_WIDTH
     if evidence.last_fault:
-        full["fault"] = _indented([evidence.last_fault.strip()], width)
+        full["fault"] = indented([evidence.last_fault.strip()], width)
     if evidence.requests:
-        full["requests"] = _indented(evidence.requests, width)
+        full["requests"] = indented(evidence.requests, width)
     if "messages" in full:
         full["messages"] = other_messages(full, test, columns)
 
@@ -25,9 +25,9 @@ def other_messages(shown: Fields, test: TestResult, columns: int) -> List[str]:
     text = _squeezed(shown.get("requests", ()))
     known = {exchanges.message_of(line) for line in test.evidence.requests
              if _squeezed([line]) in text}
-    return _indented((line for line in test.evidence.messages
-                      if exchanges.message_of(line) not in known),
-                     columns - LABEL_WIDTH)
+    return indented((line for line in test.evidence.messages
+                     if exchanges.message_of(line) not in known),
+                    columns - LABEL_WIDTH)
 
 
 def fit_screen(full: Fields, test: TestResult, height: int, columns: int

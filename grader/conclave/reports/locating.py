@@ -84,7 +84,7 @@ def locate(grade: Grade, failure: Optional[Failure], guide: Guide, learn: str
         step = failure_lead.check_of(lab, test)
         if place := guide.below(lab, step, test, checked):
             return guide.with_changes(place, place.step, ())
-        suspects = [function for _, function in test.evidence._functions]
+        suspects = [function for _, function in test.evidence.functions]
         place = _at_failure(lab, test, learn)
         return guide.with_changes(place, step, suspects)
     unfinished = [lab for lab in grade.labs if lab.has_unwritten_tests]

@@ -38,7 +38,7 @@ def write(directory: pathlib.Path, result: TestResult,
     figures = escape("\n".join(measurement.lines))
     replace_file(svg_path, picture)
     replace_file(page.with_suffix(".json"), json.dumps(measurement.series))
-    replace_file(page, index_page._document(
+    replace_file(page, index_page.document(
         result.name, f"Result: {measurement.result}.",
         f"{picture}<pre>{figures}</pre><p>For a report, use "
         f'<a href="{escape(svg_path.name)}">this plot as SVG</a>.</p>\n'))

@@ -40,13 +40,13 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
     `extra` has a lab's own columns. Commit and applied indexes that are all 0
     are shown only if a leader has sent entries.
     """
-    return _long_and_short(scene, moment, given, extra or {})[0]
+    return long_and_short(scene, moment, given, extra or {})[0]
 
 
-def _long_and_short(scene: Scene, moment: Moment,
-                    given: Mapping[int, Sequence[int]],
-                    extra: Mapping[str, Mapping[int, str]]
-                    ) -> Tuple[List[str], List[str]]:
+def long_and_short(scene: Scene, moment: Moment,
+                   given: Mapping[int, Sequence[int]],
+                   extra: Mapping[str, Mapping[int, str]]
+                   ) -> Tuple[List[str], List[str]]:
     """In the short table, nodes in the same state share a row, and the initial
     logs are left out."""
     rows = []

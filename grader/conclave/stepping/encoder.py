@@ -143,7 +143,7 @@ class Encoder:
         row.update(
             turns=trail.turns,
             store_reads=self._store.reads((step.node, step.copy), step.number,
-                                          trail._called_functions()),
+                                          trail.called_functions()),
             calls=[[one.function.number,
                     one.caller.position if one.caller else -1, one.turn,
                     int(one.is_resumed), one.number] for one in trail.calls],

@@ -32,8 +32,8 @@ _ERROR = re.compile(r"^(?P<path>[^\s:][^:\n]*):(?P<line>\d+):(?:\d+:)? "
 _ERROR_ALONE = re.compile(r"^[\w-]+: fatal error: (?P<text>.*)$", re.MULTILINE)
 _DEFINES = re.compile(r"defines (?P<name>\w+)\(\): (?P<why>[^;]*)")
 _EXTERN = re.compile(r"^extern +([\w *\[\],]{1,100};)", re.MULTILINE)
-_MERGE = ("Finish the merge: keep one version of the lines between <<<<<<< "
-          "and >>>>>>>, and delete the marker lines.")
+MERGE = ("Finish the merge: keep one version of the lines between <<<<<<< "
+         "and >>>>>>>, and delete the marker lines.")
 
 
 def account(root: pathlib.Path, labs: Mapping[str, Taken],
@@ -217,7 +217,7 @@ class _Accounting:
             entry = replace(entry, is_forbidden=True)
         remedy = ""
         if "conflict marker" in error:
-            remedy = _MERGE
+            remedy = MERGE
         elif re.search("redefinition|redeclaration", error):
             remedy = bad_includes.guard_remedy(taken, file[1], error)
         if not (remedy or is_used):

@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 from typing import Iterable, Mapping, Set
 
-from basics.sources import _text_or_empty, glob
+from basics.sources import text_or_empty, glob
 
 from ..common import c_source, contents, surroundings
 
@@ -22,7 +22,7 @@ def is_installed(build: Path) -> bool:
     """A success is remembered for as long as the settings stay the same."""
     stamp = build / "needs-libuv"
     settings = ascii([os.environ.get(name, "") for name in _SETTINGS])
-    if _text_or_empty(stamp) != settings:
+    if text_or_empty(stamp) != settings:
         check = subprocess.run([*_NEEDS, "--check"], capture_output=True)
         if b"libuv" in check.stdout:
             return False

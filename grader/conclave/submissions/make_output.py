@@ -17,8 +17,8 @@ BUILD_LIMIT_S = 180.0          # of CPU time for one node
 MAX_MESSAGES_BYTES = 64 << 10  # of the compiler's, shown and kept
 MAX_SAID_LINES = 20            # of make's, where the kit does not build
 STEP = re.compile(r"  (CC|LD|AR) ")
-_ERROR = re.compile(r"^(?P<file>[^\s:][^:]*):(?P<line>\d+):(?:\d+:)? "
-                    r"(?:fatal )?error: (?P<text>.*)$", re.MULTILINE)
+ERROR = re.compile(r"^(?P<file>[^\s:][^:]*):(?P<line>\d+):(?:\d+:)? "
+                   r"(?:fatal )?error: (?P<text>.*)$", re.MULTILINE)
 _LINK_ERROR = re.compile(
     r"(?P<text>undefined reference to .*|multiple definition of [^;]*)")
 
@@ -39,7 +39,7 @@ def blame(failed: str, text: str, root: pathlib.Path, paths: Mapping[str, str]
         return NotBuilt(f"the compiler took more than {BUILD_LIMIT_S:g} "
                         "s of CPU time: check for a file that includes "
                         "itself", text)
-    errors = [found for found in _ERROR.finditer(text)]
+    errors = [found for found in ERROR.finditer(text)]
     for found in errors:
         if any(one in text[:found.end()] for one in paths.values()):
             return NotBuilt(f"{found['file']}:{found['line']}: "

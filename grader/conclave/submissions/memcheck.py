@@ -11,7 +11,7 @@ from typing import Sequence, Tuple
 
 from . import c_definitions
 from .build import Builder, Recipe
-from .make_output import _ERROR
+from .make_output import ERROR
 
 ASAN, VALGRIND = "asan", "valgrind"
 
@@ -71,7 +71,7 @@ class MemcheckBuild:
         for copy in self.recipe.copies:
             text = labs[copy.name].with_paths(
                 text, pathlib.Path(self.builder._shown(copy)))
-        error = _ERROR.search(text)
+        error = ERROR.search(text)
         if error:
             return error[0]
         # Only an optimizing compiler uses a plain `inline` definition.

@@ -11,18 +11,18 @@ from ..processes import process
 NOTICE_VARIABLE = "CONCLAVE_LOOP_FD"
 
 notice_fd: Optional[int] = None  # Only a worker of `make learn` has one.
-_takes_turns = False
+takes_turns = False
 
 
 @contextlib.contextmanager
 def taking_turns(is_wanted: bool) -> Iterator[None]:
     """Also applies to the workers that are forked in the block."""
-    global _takes_turns
-    _takes_turns = is_wanted
+    global takes_turns
+    takes_turns = is_wanted
     try:
         yield
     finally:
-        _takes_turns = False
+        takes_turns = False
 
 
 def popen_options(command: Sequence[str]) -> Dict[str, Any]:
@@ -32,6 +32,6 @@ def popen_options(command: Sequence[str]) -> Dict[str, Any]:
         variables[NOTICE_VARIABLE] = str(notice_fd)
         descriptors.append(notice_fd)
     # For the batches of a randomized test, see engine/seed_batches.py.
-    if _takes_turns and "drive" in command:
+    if takes_turns and "drive" in command:
         variables["CONCLAVE_LOOP_TURNS"] = "1"
     return {"env": process.environment(variables), "pass_fds": descriptors}

@@ -69,7 +69,7 @@ class Readers(unittest.TestCase):
 
     def test_steps_and_questions(self):
         self.assert_ignores_code(self.in_lab(lambda lab: (
-            tasks.sections(lab / "README.md"), tasks._number_note(lab, "9"),
+            tasks.sections(lab / "README.md"), tasks.number_note(lab, "9"),
             deadline_steps.all_questions(lab))))
 
     def test_hints_and_recipes(self):

@@ -14,7 +14,7 @@ LABS = ROOT / "labs"
 
 class Scans(unittest.TestCase):
     def test_the_stack_of_a_lab_needs_only_the_makefiles_of_that_stack(self):
-        with mock.patch.object(strays, "_text", wraps=strays._text) as read:
+        with mock.patch.object(strays, "text", wraps=strays.text) as read:
             self.assertEqual(discover.stages_of(LABS, "2-election"),
                              ("rpc", "election"))
         self.assertEqual(

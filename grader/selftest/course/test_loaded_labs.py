@@ -38,7 +38,7 @@ class LoadedLabs(unittest.TestCase):
             self.addCleanup(patch.stop)
 
     def load(self, settled_ns=0):
-        with mock.patch.object(contents, "_SETTLED_NS", settled_ns):
+        with mock.patch.object(contents, "SETTLED_NS", settled_ns):
             return discover.load_all(self.labs)
 
     def test_an_unchanged_lab_is_loaded_once(self):

@@ -39,8 +39,8 @@ class SingleLabs(unittest.TestCase):
         self.path.write_text(f"[course]\n{supply}\n[lab {lab}]\n")
         assigned = [found for found in discover.load_all(ROOT / "labs")
                     if found.lab.name == lab]
-        return course._missing_labs(course_file.read(self.path, ROOT),
-                                    assigned)
+        return course.missing_labs(course_file.read(self.path, ROOT),
+                                   assigned)
 
     def test_the_line_that_the_warning_prints_settles_it(self):
         for lab in (found.lab for found in discover.load_all(ROOT / "labs")):

@@ -81,7 +81,7 @@ class Runs(unittest.TestCase):
             for node, journal in self.journals.items()})
 
     def drawing(self):
-        return self.overview()._diagram(
+        return self.overview().diagram(
             self.messages, lambda message: self.lives.transit(message, 10**12))
 
     def shown(self, node=None):

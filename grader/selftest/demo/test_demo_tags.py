@@ -43,7 +43,7 @@ def labels(tags):
 
 def lane(overview, node):
     return [(round(bar.from_s, 2), round(bar.to_s, 2), bar.tag.label,
-             bar.tag.color) for bar in overview.timeline._visible(node)]
+             bar.tag.color) for bar in overview.timeline.visible(node)]
 
 
 def drawn(view):

@@ -145,12 +145,12 @@ class WrongVote(unittest.TestCase):
                                      wrong_voter=None), ("2-election", "Hint"))
 
     def test_otherwise_the_vote_points_to_the_students_own_lab_2(self):
-        for more in ({}, {"solutions": ["1-rpc"]}, {"_voter_restarted": True},
+        for more in ({}, {"solutions": ["1-rpc"]}, {"voter_restarted": True},
                      {"own": [*EARLIER, CURRENT]}):
             self.assertEqual(self.blamed(**more), ("2-election", ""))
         for more in ({"wrong_voter": None}, {"guests": ["a node"]},
                      {"own": EARLIER[:2]}, {"own": EARLIER[::2]},
-                     {"own": [*EARLIER, CURRENT], "_voter_restarted": True}):
+                     {"own": [*EARLIER, CURRENT], "voter_restarted": True}):
             self.assertEqual(self.blamed(**more), (None, "Hint"))
 
     def test_the_vote_counts_in_a_run_that_cannot_be_repeated(self):

@@ -20,8 +20,8 @@ from paths import ROOT
 LAB = ROOT / "labs/2-election"
 LABELS = [task.label for task in tasks.of_lab(LAB)]
 SUSPECT = {"suspects": ["labs/2-election/election.c:9  await_vote"],
-           "_functions": [("election.c", "a_helper"),
-                          ("election.c", "await_vote")]}
+           "functions": [("election.c", "a_helper"),
+                         ("election.c", "await_vote")]}
 
 
 def result(name, status="failed", part="B", stack=OWN, **more):
@@ -76,7 +76,7 @@ class LastLines(unittest.TestCase):
     def test_a_test_of_no_single_step_leads_to_the_function(self):
         self.assert_leads(lab_of(result("swarm", **SUSPECT)), "follow-leader",
                           "{} edits await_vote, which is a suspect")
-        crash = result("swarm", "crashed", _functions=SUSPECT["_functions"])
+        crash = result("swarm", "crashed", functions=SUSPECT["functions"])
         self.assert_leads(lab_of(crash), "follow-leader",
                           "{} edits await_vote, which was on the call stack")
         self.assert_leads(
@@ -95,8 +95,8 @@ class LastLines(unittest.TestCase):
 
     def test_the_violated_rule_chooses_among_the_steps_of_a_suspect(self):
         suspect = {"suspects": ["election.c:9  start_campaign"], "part": "C",
-                   "_functions": [("election.c", "await_timeout"),
-                                  ("election.c", "start_campaign")]}
+                   "functions": [("election.c", "await_timeout"),
+                                 ("election.c", "start_campaign")]}
         self.assert_leads(
             lab_of(result("swarm", broken="vote-quorum", **suspect)),
             "count-votes", "{} edits start_campaign, which is a suspect")
@@ -173,7 +173,7 @@ class LastLines(unittest.TestCase):
             self.assertEqual(len(advice) + 1, count)
             self.assertTrue(all(len(line) <= columns for line in advice))
             self.assertTrue(
-                last.endswith(f"Run: {report.workspace._learn_command} "
+                last.endswith(f"Run: {report.workspace.learn_command} "
                               "TASK=election/count-votes"))
 
     def test_without_a_step_the_test_is_named(self):

@@ -47,9 +47,9 @@ class ShortForms(unittest.TestCase):
         by_node = {1: [endless, timed], 2: [timed, timed]}
         lines = ["nodes 1, 2: call waits for a reply (timeout of 9 ms) at "
                  "peer.c:7", "node 1: applier waits for work at a.c:2"]
-        self.assertEqual(waits._of_cluster(by_node, "r/a", False), lines[:1])
-        self.assertEqual(waits._of_cluster(by_node, "kv/a", False), [])
-        self.assertEqual(waits._of_cluster(by_node, "r/a", True), lines)
+        self.assertEqual(waits.of_cluster(by_node, "r/a", False), lines[:1])
+        self.assertEqual(waits.of_cluster(by_node, "kv/a", False), [])
+        self.assertEqual(waits.of_cluster(by_node, "r/a", True), lines)
 
     def test_only_equal_nodes_share_a_row(self):
         rows = [["1", "a"], ["2", "b"], ["3", "a"], ["4 (test)", "a"]]
@@ -71,7 +71,7 @@ class ShortForms(unittest.TestCase):
             reply = Frame("REPLY", vote, 1, encode_reply(
                 vote, term=term, granted=True), 2, reply_us, 2, 1)
             groups = [[exchanges.Exchange(request, reply, is_scripted=True)]]
-            text, = exchanges._short_lines(groups * 2)
+            text, = exchanges.short_lines(groups * 2)
             return text
 
         self.assertRegex(line(1, 5, 9), r"\(term 5, last_.* -> granted \[")

@@ -137,9 +137,9 @@ class Pages(InTerminal):
             f"ssh -N -L {port}:127.0.0.1:{port} -p 2222 ada@192.0.2.7",
             message)
         os.environ["SSH_CONNECTION"] = "::1 50000 ::1 22"
-        self.assertIn(f":{port} ada@::1", browser._tunnel(address))
+        self.assertIn(f":{port} ada@::1", browser.tunnel(address))
         os.environ.update(VSCODE_IPC_HOOK_CLI="ipc", BROWSER="browser")
-        self.assertEqual(browser._tunnel(address), "")
+        self.assertEqual(browser.tunnel(address), "")
 
     def test_the_proxys_address_keeps_the_token(self):
         local = "http://127.0.0.1:7200/token/"
@@ -159,12 +159,12 @@ class Pages(InTerminal):
     def test_a_remote_terminals_report_says_how_to_open_a_timeline(self):
         output = self.start(mock.patch("sys.stdout"))
         os.environ["VSCODE_IPC_HOOK_CLI"] = "ipc"  # as under WSL
-        self.assertEqual(explanation._way_to_open("a b.html"), "a b.html")
+        self.assertEqual(explanation.way_to_open("a b.html"), "a b.html")
         os.environ["BROWSER"] = "browser"
-        self.assertEqual(explanation._way_to_open("a b.html"),
+        self.assertEqual(explanation.way_to_open("a b.html"),
                          "grader/open 'a b.html'")
         output.isatty.return_value = False
-        self.assertEqual(explanation._way_to_open("a b.html"), "a b.html")
+        self.assertEqual(explanation.way_to_open("a b.html"), "a b.html")
 
     def test_the_command_serves_a_page_until_it_is_interrupted(self):
         command = [sys.executable, ROOT / "grader/open"]

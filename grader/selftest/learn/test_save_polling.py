@@ -70,7 +70,7 @@ class Polling(Folder):
         self.wakeup_s = 0.0
         self.absence_s = 0.0  # passes at once, when the next wait begins
         self.events = []  # (time, action), in order
-        state_of = watch._state_of
+        state_of = watch.state_of
 
         def costly_state_of(path):
             self.cpu_s += self.cost[0]

@@ -87,22 +87,22 @@ class Spares(unittest.TestCase):
         session.outcome.problem = ()
         with mock.patch.object(scheduler, "Check", new_check):
             checks = scheduler.Scheduler(session)
-            checks._tidy_up()
+            checks.tidy_up()
             first, second = made
             session.is_outdated = True
             for spare in made:
-                spare._expect.assert_called_once_with(LAB)
+                spare.expect.assert_called_once_with(LAB)
                 checks.stop()
                 checks.schedule(100)
-                checks._tidy_up()
+                checks.tidy_up()
                 spare.start.assert_called_once()
             self.assertEqual(len(made), 2)  # No new one delays the verdict.
-            first._interrupt.assert_called_once()
+            first.interrupt.assert_called_once()
             first.stop.assert_not_called()  # It would wait.
             session.is_outdated = False
-            checks._tidy_up()
+            checks.tidy_up()
             first.stop.assert_called_once()
-            second._interrupt.assert_not_called()
+            second.interrupt.assert_not_called()
             self.assertEqual(len(made), 4)
 
 
@@ -132,7 +132,7 @@ class Saves(unittest.TestCase):
         with contextlib.suppress(FileNotFoundError):
             marker.unlink()
         worker = self.worker()
-        worker._expect(LAB)
+        worker.expect(LAB)
         wait_until(marker.exists, "the lab to be loaded")
         change()
         worker.start(self.work.home / "labs", ARGS, 100)
@@ -223,12 +223,12 @@ class Saves(unittest.TestCase):
             running = simulators(worker._process.pid)
             times_s = sorted(info.cpu_s for info in running)
         self.assertLess(times_s[-2], 1.0)
-        worker._loops.read()
-        self.assertIsNotNone(worker._loop())
+        worker.loops.read()
+        self.assertIsNotNone(worker.loop())
         for info in running:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(info.pid, signal.SIGKILL)
-        wait_until(lambda: worker._loop() is None, "the notice to end")
+        wait_until(lambda: worker.loop() is None, "the notice to end")
 
     def test_only_one_batch_of_seeds_runs_on_in_a_loop(self):
         # Only this step's randomized tests start at such a term. The test of
@@ -245,5 +245,5 @@ class Saves(unittest.TestCase):
             times_s = sorted(info.cpu_s
                              for info in simulators(worker._process.pid))
         self.assertLess(times_s[-2], 2.0)
-        worker._loops.read()
-        self.assertIsNotNone(worker._loop())
+        worker.loops.read()
+        self.assertIsNotNone(worker.loop())

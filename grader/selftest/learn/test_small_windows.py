@@ -94,7 +94,7 @@ class Typing(WithScreen):
             self.session.progress.code("2-election").has_own_design)
         self.assertIn("h:test's hint", self.save(LARGE, failure()))
         self.assertIn("Not yet: <actual>", self.text())
-        self.screen._checks = mock.Mock(activity="busy", _loop=lambda: None)
+        self.screen._checks = mock.Mock(activity="busy", loop=lambda: None)
         self.assertNotIn("busy", self.text())
         self.assertIn("Press n", self.save(";", Outcome({"election/1": True})))
 

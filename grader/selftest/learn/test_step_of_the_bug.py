@@ -54,7 +54,7 @@ class Report(unittest.TestCase):
                 extra_runs, _in_worker=lambda search: search(),
                 replace=lambda trial, **_: trial,
                 workers=SimpleNamespace(run=self.run_check)):
-            lab.counted.failed_check = extra_runs._failed_check(
+            lab.counted.failed_check = extra_runs.failed_check(
                 lab, telling.most_telling(lab), trials)
         return telling.most_telling(lab).name.partition("/")[2]
 
@@ -78,7 +78,7 @@ class Report(unittest.TestCase):
         self.assertEqual(self.explained({"swarm": QUORUM, **REFUSALS}),
                          "wins_once")
         self.assertEqual(
-            telling._came_across(result_of("swarm", {"swarm": QUORUM})),
+            telling.came_across(result_of("swarm", {"swarm": QUORUM})),
             "vote-quorum")
 
     def test_no_test_yields_to_another_failure_or_to_an_unwritten_step(self):
@@ -110,7 +110,7 @@ class Learn(Student):
             test, more = telling.most_telling(lab), {}
             if test:
                 more = {"test": test.name, "problem": ["It failed."],
-                        "came_across": telling._came_across(test),
+                        "came_across": telling.came_across(test),
                         "leads": learn_worker._leads(lab, test)}
             self.session.finish(
                 job, Outcome(learn_worker._verdicts(lab), **more))

@@ -144,11 +144,11 @@ class Classmates(OnServer):
                                      _tests_at_once=tests, _max_workers=3):
                 grade_settings.resolve(options.parse(args),
                                        grade_settings.Code(ROOT))
-                self.assertEqual(cpus._workers(128), expected, (args, room))
+                self.assertEqual(cpus.workers(128), expected, (args, room))
         self.assertGreater(options.parse([]).jobs, 0)  # Scripts may read it.
         with mock.patch.multiple(cpus, _room=lambda: 400, _max_workers=None):
-            self.assertEqual(surroundings._limit_jobs(16, 4), 2)
-            self.assertEqual(cpus._workers(128), 16)
+            self.assertEqual(surroundings.limit_jobs(16, 4), 2)
+            self.assertEqual(cpus.workers(128), 16)
 
     def test_the_users_other_processes_count(self):
         with mock.patch("resource.getrlimit", return_value=(100, 100)), \

@@ -156,7 +156,7 @@ class MitOrder(unittest.TestCase):
         def unmatched(lab):
             return ["hints.md:3: lost"] if lab.name == "5-kv" else []
 
-        with mock.patch.object(consistency, "_unmatched", unmatched):
+        with mock.patch.object(consistency, "unmatched", unmatched):
             output = self.make("course")
             (self.top / "lost.ini").write_text("[lab kv]\nthrough = kv/9z\n")
             with self.assertRaisesRegex(Trouble, "9z.*\n  hints.md:3: lost"):

@@ -6,7 +6,7 @@ from paths import ROOT
 # A course's own labs need not meet the kit's conventions.
 FOLDERS = [folder for folder in lab_names.folders_in(ROOT / "labs")
            if lab_names.number_of(folder) <= 12
-           or folder in strays._yielding()]
+           or folder in strays.yielding()]
 
 
 def names_in(tree):
