@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
-from conclave import Cluster
-from conclave.common.difference import difference
+from conclave import Cluster, difference
 
 from .messages import Service
 from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin, begin_all,

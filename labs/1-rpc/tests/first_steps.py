@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from typing import Any, List, Optional, Sequence
 
-from conclave import Cluster, test
-from conclave.language.calls import frames_text
-from conclave.observed.frames import TYPES, encode_frame
+from conclave import TYPES, Cluster, encode_frame, frames_text, test
 
 from .words import (CALM, FRAMES, MANY, around, expecting, linked, peer_test,
                     short)

@@ -5,8 +5,7 @@ from __future__ import annotations
 from itertools import product
 from typing import Any
 
-from conclave import Failure, test
-from conclave.observed.frames import MAX_LENGTH, encode_frame, encode_request
+from conclave import MAX_LENGTH, Failure, encode_frame, encode_request, test
 
 from .messages import Service
 from .words import (CALLS, CALM, FRAMES, MANY, MANY_MS, Seat,

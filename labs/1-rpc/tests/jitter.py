@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Dict, List
 
-from conclave import Cluster
-from conclave.common.tolerance import TOLERANCE_MS
+from conclave import TOLERANCE_MS, Cluster
 
 from .words import LONG_MS, REFUSED, Seat, begin_all, fields
 

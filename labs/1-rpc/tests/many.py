@@ -6,8 +6,7 @@ import asyncio
 from dataclasses import dataclass
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
-from conclave import Frame, Method
-from conclave.observed.frames import method_name
+from conclave import Frame, Method, method_name
 
 from .words import (FAILED, GROUPS, LONG_MS, REFUSED, Order, Seat,
                     around, begin, check_answer, cluster_test, fields,

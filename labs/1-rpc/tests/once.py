@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Dict, List, Tuple
 
-from conclave.common.difference import difference
-from conclave.language.choices import CALL_ERRORS, any_bytes
-from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
-from conclave.language.outages import BUDGET_MS, wait_out
-from conclave.observed.frames import OUTCOMES
+from conclave import (BUDGET_MS, CALL_ERRORS, OUTCOMES, WIDTH_HINT, any_bytes,
+                      difference, long_durations_ms, suspend, wait_out)
 from .messages import Service
 from .retry import if_reused, operation
 from .words import (CALM, FAILED, LONG_MS, MANY, MAX_BODY, ONCE,

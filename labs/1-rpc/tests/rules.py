@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, Iterator, Optional, Tuple
 
-from conclave import Breach, Frame, rule
-from conclave.observed.frames import OUTCOMES, method_name
+from conclave import OUTCOMES, Breach, Frame, method_name, rule
 
 from .words import FRAMES, RETRIES
 

@@ -7,12 +7,8 @@ from contextlib import contextmanager
 from typing import (Any, Awaitable, Callable, Dict, Iterator, List, Optional,
                     Sequence)
 
-from conclave import Failure, Frame, RespError, test
-from conclave.common.difference import difference
-from conclave.common.resp import encode_command
-from conclave.language.client import describe
-from conclave.language.peer import NoFrame
-from conclave.observed.frames import OUTCOMES, _health
+from conclave import (OUTCOMES, Failure, Frame, NoFrame, RespError, describe,
+                      difference, encode_command, health_text, test)
 
 # Keepalive stays out of the way of tests that are not about it.
 CALM = {"keepalive_ms": 3600000}
@@ -67,7 +63,7 @@ def short(value: Any) -> str:
     if isinstance(value, dict):
         outcome = OUTCOMES.get(value.get("outcome", 0), "an unknown outcome")
         text = ", ".join([outcome] + [
-            _health(one) if name == "status" else f"{name} {short(one)}"
+            health_text(one) if name == "status" else f"{name} {short(one)}"
             for name, one in value.items() if name != "outcome"])
     elif isinstance(value, bytes):
         if len(value) > 100:

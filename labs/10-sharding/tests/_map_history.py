@@ -8,10 +8,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import List, Optional, Sequence
 
-from conclave.observed.commands import Command
-from conclave.observed.failed_run import Call, FailedRun
-from conclave.observed.history import Event, History, Subject, history_of
-from conclave.observed.key_history import command_events
+from conclave import (Call, Command, Event, FailedRun, History, Subject,
+                      command_events, history_of)
 
 from .messages import PROPOSE, map_command, ranges
 

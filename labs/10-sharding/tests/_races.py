@@ -8,11 +8,7 @@ from __future__ import annotations
 
 from typing import Any, List, NamedTuple, Optional, Sequence, Tuple
 
-from conclave import Cluster
-from conclave.common.resp import encode_command
-from conclave.language import harm
-from conclave.language.client import describe
-from conclave.observed.key_history import subject_of
+from conclave import Cluster, describe, encode_command, harm, subject_of
 
 from .words import HOUR_MS, ask, ask_together, install, key_in, says, word_of
 

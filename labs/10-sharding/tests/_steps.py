@@ -5,10 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Callable, List, Sequence
 
-from conclave import Cluster, test
-from conclave.language import harm
-from conclave.language.durations import check_prompt
-from conclave.language.client import describe
+from conclave import Cluster, check_prompt, describe, harm, test
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
 from .controller import FIVE, all_is_done

@@ -10,8 +10,7 @@ import asyncio
 import itertools
 from typing import Any
 
-from conclave import Clients, test
-from conclave.language.outages import Speed
+from conclave import Clients, Speed, test
 
 from .rules import _is_lost, never_came, steps
 from .words import (ALONE, MOVES, SHARDS, all_have_left, key_in, map_of,

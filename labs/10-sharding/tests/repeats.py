@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import List, Optional, Sequence, Tuple
 
-from conclave import Cluster, test
-from conclave.language.client import describe
+from conclave import Cluster, describe, test
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
 from .shard_model import Command, Keys, Sessions, check_same

@@ -5,15 +5,10 @@ from __future__ import annotations
 from typing import (Callable, Collection, Dict, Iterator, List, NamedTuple,
                     Optional, Tuple)
 
-from conclave.common.table import Table
-from conclave.observed.commands import Command
-from conclave.observed.failed_run import Call, FailedRun, LabReport
-from conclave.observed.frames import field_texts
-from conclave.observed.history import (Event, History, Subject, history_of,
-                                       listed)
-from conclave.observed.key_history import (command_events, failed_command,
-                                           failed_keys, is_idle, key_events,
-                                           key_subject)
+from conclave import (Call, Command, Event, FailedRun, History, LabReport,
+                      Subject, Table, command_events, failed_command,
+                      failed_keys, field_texts, history_of, is_idle,
+                      key_events, key_subject, listed)
 
 from ._map_history import _MAPS, _changes_groups, _map_history
 from .messages import (DELETE, FREEZE, INSTALL, PROPOSE, move_of, ranges,

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
 
-from conclave import Cluster, RespError
-from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language import harm
-from conclave.language.client import describe
+from conclave import TOLERANCE_MS, Cluster, RespError, describe, harm
 from conclave_lab_5_kv.store_model import READS, SESSIONS_MAX, Model
 
 from .words import HOUR_MS, SERVED, ask, ask_together, _harm_of, key_in

@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import List
 
-from conclave import Cluster
-from conclave.language.durations import check_prompt
+from conclave import Cluster, check_prompt
 from conclave_lab_10_sharding.words import ask, key_in, says, word_of
 
 from ._coordinator_steps import DEAD

@@ -5,9 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Optional
 
-from conclave import Cluster
-from conclave.language import harm
-from conclave.language.durations import check_prompt
+from conclave import Cluster, check_prompt, harm
 from conclave_lab_10_sharding.words import ask, key_in, says, word_of
 
 from . import rules

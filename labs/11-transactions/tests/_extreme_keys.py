@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from conclave import Cluster
-from conclave.language import harm
+from conclave import Cluster, harm
 from conclave_lab_10_sharding.words import key_in, move, says
 
 from .words import SHARD, _blocked, abort, asked, gets, votes_yes

@@ -7,8 +7,7 @@ import math
 from dataclasses import dataclass
 from typing import Any, Dict, List, Set
 
-from conclave import Cluster
-from conclave.common.tolerance import TOLERANCE_MS
+from conclave import TOLERANCE_MS, Cluster
 from conclave_lab_10_sharding.words import freeze, install, move, word_of
 
 from ._routes import (_EVENTUAL_S, _NEVER_MS, _PROMPT_S, _abandon_move,

@@ -6,8 +6,7 @@ import asyncio
 from collections import Counter
 from typing import Any, List
 
-from conclave import Cluster
-from conclave.observed.frames import Frame
+from conclave import Cluster, Frame
 from conclave_lab_10_sharding.words import ask, map_of, move, word_of
 
 from .messages import PROPOSE, step_of

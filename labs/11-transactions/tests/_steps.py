@@ -6,9 +6,8 @@ import asyncio
 import struct
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
-from conclave import Cluster, test
-from conclave.language import harm
-from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave import (WIDTH_HINT, Cluster, harm, long_durations_ms, suspend,
+                      test)
 from conclave_lab_10_sharding.cluster import CALM
 from conclave_lab_10_sharding.words import HOUR_MS, ask, _harm_of, key_in, says
 

@@ -9,8 +9,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Callable, List
 
-from conclave import RespError, exploration, test
-from conclave.language import harm
+from conclave import RespError, exploration, harm, test
 from conclave_lab_10_sharding.cluster import CALM, THREE
 from conclave_lab_10_sharding.words import (ALONE, ask, key_in, move, says,
                                             word_of)

@@ -7,13 +7,9 @@ from dataclasses import replace
 from itertools import groupby
 from typing import Collection, Dict, List, Optional, Set, Tuple
 
-from conclave.common.table import Table
-from conclave.observed.commands import Command, keys_of
-from conclave.observed.failed_run import FailedRun, LabReport
-from conclave.observed.history import Event, History, Subject, history_of
-from conclave.observed.key_history import (command_events, failed_command,
-                                           failed_keys, is_idle, key_events,
-                                           key_subject)
+from conclave import (Command, Event, FailedRun, History, LabReport, Subject,
+                      Table, command_events, failed_command, failed_keys,
+                      history_of, is_idle, key_events, key_subject, keys_of)
 from conclave_lab_5_kv.messages import commands_of
 from conclave_lab_10_sharding import report as sharding
 

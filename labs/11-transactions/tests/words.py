@@ -5,10 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Optional, Sequence, Set, Tuple
 
-from conclave import Failure, RespError
-from conclave.language import harm
-from conclave.language.calls import result_text
-from conclave.language.client import describe
+from conclave import Failure, RespError, describe, harm, result_text
 from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
                                             move, word_of)
 

@@ -11,8 +11,7 @@ import itertools
 from dataclasses import dataclass
 from typing import Dict, FrozenSet, List, Optional, Sequence, Set
 
-from conclave import Cluster, Failure
-from conclave.observed.history import listed
+from conclave import Cluster, Failure, listed
 
 from ._model import AVAILABLE, LIMIT_S, Model
 

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Sequence
 
-from conclave.language.cluster import Cluster
-from conclave.observed.history import listed
+from conclave import Cluster, listed
 
 from ._model import LIMIT_S
 

@@ -9,11 +9,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence
 
-from conclave import Failure, Frame, RespError
-from conclave.common.patience import Patience
-from conclave.language.client import describe
-from conclave.language.cluster import Cluster
-from conclave.observed.history import listed
+from conclave import (Cluster, Failure, Frame, Patience, RespError, describe,
+                      listed)
 
 LIMIT_S = 20
 REPLY_LIMIT_MS = 100

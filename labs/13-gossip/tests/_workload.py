@@ -7,10 +7,7 @@ import string
 from collections import Counter
 from typing import Awaitable, Callable, Dict, List, Mapping, Optional, Sequence
 
-from conclave import Frame
-from conclave.common.table import Table
-from conclave.language.cluster import Cluster
-from conclave.observed.frames import HEAD_BYTES, method_name
+from conclave import HEAD_BYTES, Cluster, Frame, Table, method_name
 
 from ._model import LIMIT_S, MAX_ELEMENTS, Model
 

@@ -5,10 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Dict, Optional
 
-from conclave import Frame
-from conclave.observed.failed_run import END, FailedRun, LabReport
-from conclave.observed.frames import method_name
-from conclave.observed.history import Event, History, Subject, history_of
+from conclave import (END, Event, FailedRun, Frame, History, LabReport,
+                      Subject, history_of, method_name)
 
 
 def _event(frame: Frame, what: str) -> Event:

@@ -10,8 +10,7 @@ import weakref
 from dataclasses import dataclass, field
 from typing import Any, List, Optional, Tuple
 
-from conclave import Cluster
-from conclave.observed.commands import short
+from conclave import Cluster, short
 
 JOURNAL = "journal"
 DONE, NOT_DONE, UNKNOWN, FENCED = ("CLERK_DONE", "CLERK_NOT_DONE",

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 
-from conclave.language.client import describe_reply
+from conclave import describe_reply
 from conclave_lab_5_kv.words import word_of
 
 from ._clerks import LONG_MS, App

@@ -5,9 +5,7 @@ from __future__ import annotations
 import random
 from typing import Iterator, List, Sequence, Tuple
 
-from conclave import Cluster, test
-from conclave.common.difference import difference
-from conclave.language.choices import any_bytes, sizes_up_to
+from conclave import Cluster, any_bytes, difference, sizes_up_to, test
 from conclave_lab_5_kv.messages import Command
 
 from ._clerks import App, Clerk, clerks

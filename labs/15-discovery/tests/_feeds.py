@@ -9,8 +9,7 @@ import asyncio
 import contextlib
 from typing import Any, AsyncIterator, Callable, List
 
-from conclave import Cluster, Failure, Table
-from conclave.common.resp import Connection, encode_command
+from conclave import Cluster, Connection, Failure, Table, encode_command
 
 MAX_SUBSCRIBERS, MIN_BACKLOG, MAX_BACKLOG = 32, 64, 256
 RULE = "labs/15-discovery/README.md, Part C"

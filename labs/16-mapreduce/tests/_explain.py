@@ -9,9 +9,7 @@ import zlib
 from dataclasses import dataclass
 from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
-from conclave import Frame, listed
-from conclave.observed import waits
-from conclave.observed.frames import method_name
+from conclave import Frame, listed, method_name, waits
 
 from ._chart import CUT_OFF, DOWN, PAUSED, Outage
 from ._inputs import Job

@@ -6,8 +6,7 @@ from __future__ import annotations
 import struct
 from typing import Iterable, Iterator, List, NamedTuple, Sequence, Tuple
 
-from conclave import BadBytes
-from conclave.common.resp import Word
+from conclave import BadBytes, Word
 
 TEST, COUNT, CUSTOM = range(3)  # the kinds of job
 MAX_SPLITS = 64

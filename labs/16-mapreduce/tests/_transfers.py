@@ -7,10 +7,7 @@ from __future__ import annotations
 
 from typing import Dict, List, Optional, Sequence, Tuple
 
-from conclave import Frame
-from conclave.observed.failed_run import Call, FailedRun
-from conclave.observed.frames import OUTCOMES, method_name
-from conclave.observed.listing import fields_text
+from conclave import OUTCOMES, Call, FailedRun, Frame, fields_text, method_name
 
 
 def _error(call: Call, now_ms: float) -> str:

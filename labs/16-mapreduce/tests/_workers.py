@@ -6,8 +6,7 @@ from __future__ import annotations
 import math
 from typing import Dict, List, Optional, Tuple
 
-from conclave import Cluster
-from conclave.common.resp import Word
+from conclave import Cluster, Word
 
 from ._chart import CUT_OFF, DOWN, PAUSED, Outage
 from ._protocol import Work, work_in

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Dict, List, Optional, Sequence
 
-from conclave import Table
-from conclave.observed.failed_run import FailedRun, LabReport
+from conclave import FailedRun, LabReport, Table
 
 from ._messages import ACCEPT, PREPARE, Call, calls_in, shown
 

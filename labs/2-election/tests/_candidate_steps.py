@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from conclave import Cluster, Method
-from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave import (TOLERANCE_MS, WIDTH_HINT, Cluster, Method,
+                      long_durations_ms, suspend)
 
 from ._steps import _NO_NODE, _STEADY, _assume, _candidate, _check_state
 from .causes import HINT

@@ -10,9 +10,8 @@ import os
 import re
 from typing import Dict, List, Optional, Sequence, Tuple
 
-from conclave import Cluster, Failure, Method, test
-from conclave.observed.measurement import (PERCENTS, Curve, Measurement,
-                                           percentiles, recorded)
+from conclave import (PERCENTS, Cluster, Curve, Failure, Measurement, Method,
+                      percentiles, recorded, test)
 
 _OLD_LEADER = 5
 _TRIALS = 180

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, Optional
 
-from conclave import Cluster, Failure, Seat
-from conclave.language.outages import BUDGET_MS
+from conclave import BUDGET_MS, Cluster, Failure, Seat
 
 LEFT_BEHIND = ("Check what a failed sync leaves behind, such as a flag, a "
                "lock, a saved error, or callers that still wait.")

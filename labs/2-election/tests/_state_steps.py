@@ -9,8 +9,7 @@ import asyncio
 import contextlib
 from typing import AsyncIterator
 
-from conclave import Cluster, Method, follow
-from conclave.common.tolerance import TOLERANCE_MS
+from conclave import TOLERANCE_MS, Cluster, Method, follow
 
 from ._steps import (_NO_NODE, _STEADY, _assume, _candidate, _check_state,
                      _voter)

@@ -9,9 +9,7 @@ from __future__ import annotations
 import functools
 from typing import Any
 
-from conclave import Cluster, Method
-from conclave.common.failure import shows_harm
-from conclave.observed.frames import OUTCOMES, encode_request
+from conclave import OUTCOMES, Cluster, Method, encode_request, shows_harm
 
 from . import compacted
 from .causes import test

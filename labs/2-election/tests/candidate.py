@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, Sequence, Set
 
-from conclave import Cluster, Failure, Frame, Method
-from conclave.language.outages import OUTAGE_MS, STALLED_SYNC_US
+from conclave import (OUTAGE_MS, STALLED_SYNC_US, Cluster, Failure, Frame,
+                      Method)
 
 from .causes import test
 from .voter import _or_refusal

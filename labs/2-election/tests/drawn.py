@@ -9,8 +9,7 @@ from __future__ import annotations
 from math import inf
 from typing import Dict, List, Optional, Tuple
 
-from conclave import Cluster, Frame, Method
-from conclave.common.tolerance import TOLERANCE_MS
+from conclave import TOLERANCE_MS, Cluster, Frame, Method
 
 from .causes import test
 from .words import (ALL, CANDIDATES, FOLLOWERS, LEADER_OF, LOG_CHECK,

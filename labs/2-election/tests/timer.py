@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import Dict, List
 
-from conclave import Cluster, Method
-from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave import (TOLERANCE_MS, WIDTH_HINT, Cluster, Method,
+                      long_durations_ms, suspend)
 
 from .causes import HINT, test
 from .words import (BRISK, FOLLOWERS, LOG_CHECK, OF_FIVE, RESTLESS, SPLIT,

@@ -5,9 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Awaitable, Dict, Optional, Sequence, Tuple
 
-from conclave import Cluster, Method
-from conclave.language.outages import BUDGET_MS, check_stalled_disk
-from conclave.language.seat import ErrorReply
+from conclave import BUDGET_MS, Cluster, ErrorReply, Method, check_stalled_disk
 
 from ._recovery import LEFT_BEHIND, success_or_exit
 from .causes import test

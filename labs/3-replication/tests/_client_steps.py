@@ -9,8 +9,7 @@ import asyncio
 import functools
 from typing import Any
 
-from conclave import Cluster, Follower, follow, leads, test
-from conclave.language.durations import check_prompt
+from conclave import Cluster, Follower, check_prompt, follow, leads, test
 
 from .commit import disk_has
 from .machine import (_overtake_proposals, _until_proposals_return, ask,

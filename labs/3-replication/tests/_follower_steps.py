@@ -8,9 +8,8 @@ from __future__ import annotations
 import asyncio
 import functools
 
-from conclave import Cluster, Method, Seat, follow, sit, test
-from conclave.common.failure import shows_harm
-from conclave.observed.frames import OUTCOMES, encode_request
+from conclave import (OUTCOMES, Cluster, Method, Seat, encode_request, follow,
+                      shows_harm, sit, test)
 
 from .follower import SLOW_STORE
 from .machine import RESTORED, _send_snapshot

@@ -10,8 +10,7 @@ import asyncio
 import functools
 from typing import Sequence
 
-from conclave import Cluster, Follower, Frame, follow, leads
-from conclave.language.handover import hand_back
+from conclave import Cluster, Follower, Frame, follow, hand_back, leads
 
 from ._incidental import _supply_no_op
 from ._retries import _give

@@ -12,9 +12,7 @@ import random
 from statistics import mean
 from typing import List, NamedTuple, Sequence
 
-from conclave import Cluster, test
-from conclave.observed.measurement import (Curve, Measurement, percentiles,
-                                           recorded)
+from conclave import Cluster, Curve, Measurement, percentiles, recorded, test
 
 from ._latency_frames import (Command, calls_of, check_in_flight,
                               places_of_read, places_of_write)

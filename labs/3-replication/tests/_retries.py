@@ -12,10 +12,7 @@ import contextlib
 from typing import (Any, AsyncIterator, Awaitable, Callable, Dict, Sequence,
                     Tuple)
 
-from conclave import Cluster, Failure, Seat
-from conclave.common.failure import FAILED
-from conclave.language.log import Proposal
-from conclave.language.seat import ErrorReply
+from conclave import FAILED, Cluster, ErrorReply, Failure, Proposal, Seat
 
 from .words import SOON_S, until_applied
 

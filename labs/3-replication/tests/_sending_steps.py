@@ -7,8 +7,7 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave import Cluster, follow
-from conclave.common.tolerance import TOLERANCE_MS
+from conclave import TOLERANCE_MS, Cluster, follow
 
 from ._client_steps import _check, _commits_at_once, _idle_leader
 from ._latency_frames import calls_of, check_in_flight

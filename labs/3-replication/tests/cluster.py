@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave.language.outages import BUDGET_MS, wait_out
+from conclave import BUDGET_MS, wait_out
 
 from .causes import test
 from .words import (BRISK, COMPLETE, LEADERS, PROPOSE, READS, SAME,

@@ -5,10 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Sequence, Tuple
 
-from conclave import Cluster, Failure, Follower, follow, leads
-from conclave.common.failure import shows_harm
-from conclave.language.load import check_ends_under_load
-from conclave.language.outages import OUTAGE_MS, STALLED_SYNC_US
+from conclave import (OUTAGE_MS, STALLED_SYNC_US, Cluster, Failure, Follower,
+                      check_ends_under_load, follow, leads, shows_harm)
 
 from ._incidental import _check_lost, _supply_no_op
 from ._retries import (_check_confirmed, _check_waits, _give, _until_committed,

@@ -9,10 +9,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List
 
-from conclave import Cluster, Follower, follow
-from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
-from conclave.language.load import check_ends_under_load
-from conclave.language.outages import Speed
+from conclave import (WIDTH_HINT, Cluster, Follower, Speed,
+                      check_ends_under_load, follow, long_durations_ms,
+                      suspend)
 
 from .causes import test
 from .words import (LEADERS, READS, SLOW, guesses, others, sent_entries,

@@ -5,9 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 
-from conclave import Cluster
-from conclave.language.durations import (WIDTH_HINT, long_durations_ms,
-                                         suspend)
+from conclave import WIDTH_HINT, Cluster, long_durations_ms, suspend
 
 from ._snapshot_checks import _apply, _follower_test
 from ._transfer_checks import _test

@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 
-from conclave import Cluster, Method, test
-from conclave.language import terms
+from conclave import Cluster, Method, terms, test
 
 from .faults import said
 from .lagging import COMMAND, SEDATE, TASK, WORTH, Lagger, Turn

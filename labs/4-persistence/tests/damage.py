@@ -11,8 +11,7 @@ import asyncio
 import re
 from typing import Any, Dict, Iterator, List, Sequence, Tuple
 
-from conclave import Region, changed, start_crashing, test
-from conclave.language.outages import Speed
+from conclave import Region, Speed, changed, start_crashing, test
 
 from .seat import sit, sit_again, sit_or_refused
 from .words import (ALONE, CALM, DAMAGE, DISK, DURABLE, FULL, SOON_S,

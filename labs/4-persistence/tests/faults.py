@@ -6,8 +6,8 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, List, Optional
 
-from conclave import RESTORE, SNAPSHOT, Cluster, Failure, Method, test
-from conclave.language.outages import BUDGET_MS, check_stalled_disk
+from conclave import (BUDGET_MS, RESTORE, SNAPSHOT, Cluster, Failure, Method,
+                      check_stalled_disk, test)
 from conclave_lab_2_election._recovery import reply_or_exit
 
 from .install import matches

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave import SNAPSHOT, Cluster, test
-from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
-from conclave.language.load import check_ends_under_load
+from conclave import (SNAPSHOT, WIDTH_HINT, Cluster, check_ends_under_load,
+                      long_durations_ms, suspend, test)
 
 from .leader import Leader
 from .words import (ALONE, CALM, COMPACT, SOON_S, commands, leads, padded,

@@ -8,9 +8,8 @@ import contextlib
 import struct
 from typing import Any, List
 
-from conclave import RESTORE, Failure, Method, test
-from conclave.language.outages import BUDGET_MS, OUTAGE_MS, repeat_slowly
-from conclave.language.seat import ErrorReply
+from conclave import (BUDGET_MS, OUTAGE_MS, RESTORE, ErrorReply, Failure,
+                      Method, repeat_slowly, test)
 
 from .model import Model
 from .seat import Seat, sit, sit_again

@@ -7,8 +7,7 @@ import contextlib
 from typing import Any, Dict, List, Optional
 
 import conclave
-from conclave import Failure, Frame, Method
-from conclave.language.seat import ErrorReply
+from conclave import ErrorReply, Failure, Frame, Method
 
 from .words import DAMAGE, HELD, SOON_S, _violating
 

@@ -7,9 +7,7 @@ import asyncio
 import contextlib
 from typing import Any, AsyncIterator, Awaitable, List, Sequence, Tuple
 
-from conclave import Cluster, Failure, Method, test
-from conclave.language.handover import hand_back
-from conclave.language.outages import wait_out
+from conclave import Cluster, Failure, Method, hand_back, test, wait_out
 
 from .seat import Seat, sit, sit_again
 from .words import (COMPACT, HELD, INSTALL, PATIENT, PAST_TAIL, SOON_S,

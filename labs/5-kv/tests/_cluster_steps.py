@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 
-from conclave import Cluster, follow, leads
-from conclave.language.client import describe_reply
+from conclave import Cluster, describe_reply, follow, leads
 
 from . import text
 from ._harm import unsafe_if_wrong

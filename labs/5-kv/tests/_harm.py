@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Iterator, Sequence
 
-from conclave import Cluster
-from conclave.common.difference import difference
-from conclave.language.client import describe_reply
-from conclave.language.kv_history import kind_of
+from conclave import Cluster, describe_reply, difference, kind_of
 
 from .store_model import READS
 

@@ -5,10 +5,8 @@ from __future__ import annotations
 import asyncio
 import itertools
 
-from conclave import Cluster, follow, leads
-from conclave.common.failure import shows_harm
-from conclave.common.resp import encode_command
-from conclave.language.client import describe_reply
+from conclave import (Cluster, describe_reply, encode_command, follow, leads,
+                      shows_harm)
 
 from ._harm import unsafe_if_wrong
 from ._steps import _LOCK_MS, _no_asks, _step

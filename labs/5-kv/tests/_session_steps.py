@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from conclave import Cluster
-from conclave.common.resp import encode_command
+from conclave import Cluster, encode_command
 
 from ._steps import _COMPACTING, _send_snapshot, _step
 from .drawn import drawn

@@ -5,9 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Callable, List
 
-from conclave import Cluster, test
-from conclave.common.resp import encode_command
-from conclave.language.client import describe, describe_reply
+from conclave import Cluster, describe, describe_reply, encode_command, test
 
 from . import pool
 from .drawn import Drawn, drawn

@@ -10,11 +10,8 @@ import itertools
 import re
 from typing import Any, Iterator, List, NamedTuple, Optional
 
-from conclave import Cluster, RespError
-from conclave.common.difference import difference
-from conclave.common.resp import encode_command
-from conclave.language.client import describe, describe_reply
-from conclave.observed.key_history import subject_of
+from conclave import (Cluster, RespError, describe, describe_reply, difference,
+                      encode_command, subject_of)
 
 from . import pool
 from ._harm import is_wrong_value, unsafe_if

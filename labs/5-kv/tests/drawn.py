@@ -4,12 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
-from conclave import Cluster, RespError, test
-from conclave.common.difference import difference
-from conclave.common.resp import encode_command
-from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language.client import describe, describe_reply
-from conclave.observed.key_history import subject_of
+from conclave import (TOLERANCE_MS, Cluster, RespError, describe,
+                      describe_reply, difference, encode_command, subject_of,
+                      test)
 
 from . import _harm
 from .store_model import (READS, SESSIONS_MAX, Model, Words, draw, in_words,

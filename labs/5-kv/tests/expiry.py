@@ -6,8 +6,7 @@ import asyncio
 import itertools
 from typing import Any
 
-from conclave import Cluster, test
-from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave import WIDTH_HINT, Cluster, long_durations_ms, suspend, test
 
 from .words import (ALONE, COMMANDS, EXPIRY, HOUR_MS, STATE, leader,
                     number, says, version_of)

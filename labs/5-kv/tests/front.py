@@ -5,9 +5,8 @@ from __future__ import annotations
 import asyncio
 import itertools
 
-from conclave import follow, leads, test
-from conclave.common.resp import encode_command
-from conclave.language.client import describe, describe_reply
+from conclave import (describe, describe_reply, encode_command, follow, leads,
+                      test)
 
 from . import _harm
 from .words import (BRISK, COMMANDS, FRONT, SLOW, WRITES, check_answer,

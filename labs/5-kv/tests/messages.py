@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, List, NamedTuple, Tuple
 
-from conclave import BadBytes, Reader
-from conclave.observed.commands import short
+from conclave import BadBytes, Reader, short
 
 FORMAT = 2
 _HEAD_BYTES = 13  # format, time, number of commands

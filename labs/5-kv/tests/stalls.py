@@ -15,12 +15,9 @@ import asyncio
 import contextlib
 from typing import Any, Awaitable, Callable, List, NamedTuple, Sequence
 
-from conclave import Cluster, Follower, RespError, follow, leads, power_cut
-from conclave.common.resp import encode_command
-from conclave.language.durations import check_prompt
-from conclave.language.outages import BUDGET_MS, GIVING_UP_HINT, wait_out
-from conclave.language.client import describe, describe_reply
-from conclave.observed.key_history import subject_of
+from conclave import (BUDGET_MS, GIVING_UP_HINT, Cluster, Follower, RespError,
+                      check_prompt, describe, describe_reply, encode_command,
+                      follow, leads, power_cut, subject_of, wait_out)
 
 from . import _harm
 from .store_model import READS, Words, in_words, is_so

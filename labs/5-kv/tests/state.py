@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave import RESTORE, Cluster, test
-from conclave.common.resp import encode_command
-from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language.client import describe
+from conclave import (RESTORE, TOLERANCE_MS, Cluster, describe, encode_command,
+                      test)
 
 from . import _harm
 from .words import (ALONE, COMMANDS, HOUR_MS, STATE, VERSIONS, _retried, leader,

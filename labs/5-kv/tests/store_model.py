@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
-from conclave.common.tolerance import TOLERANCE_MS
+from conclave import TOLERANCE_MS
 
 from . import pool
 

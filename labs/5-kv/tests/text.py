@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Optional
 
-from conclave import Failure, test
-from conclave.common.difference import difference
+from conclave import Failure, difference, test
 
 from . import _harm
 from .words import (ALONE, BRISK, TEXT, Deposed, Lead, in_one_reign,

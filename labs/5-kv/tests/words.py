@@ -6,9 +6,8 @@ import asyncio
 import itertools
 from typing import Any, Awaitable, Callable, Dict, List, Sequence, Union
 
-from conclave import APPLY, RESTORE, SNAPSHOT, Failure, RespError
-from conclave.common.difference import difference
-from conclave.language.client import describe
+from conclave import (APPLY, RESTORE, SNAPSHOT, Failure, RespError, describe,
+                      difference)
 
 from . import _harm
 

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from typing import Dict, List
 
-from conclave import Method
-from conclave.observed.failed_run import FailedRun, LabReport
-from conclave.observed.key_history import key_history
+from conclave import FailedRun, LabReport, Method, key_history
 
 
 def columns(run: FailedRun) -> Dict[str, Dict[int, str]]:

@@ -10,9 +10,7 @@ import functools
 import itertools
 from typing import Any, Sequence
 
-from conclave import Cluster, coroutines, power_cut, test
-from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language import harm
+from conclave import TOLERANCE_MS, Cluster, coroutines, harm, power_cut, test
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEWER, NO_COPY,

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Sequence
 
-from conclave import Cluster
-from conclave.language import harm
+from conclave import Cluster, harm
 
 from ._steps import _NEW, _NEWEST, _OLD, _check, _give, _silence
 from .messages import LOCAL_READ, LOCAL_WRITE

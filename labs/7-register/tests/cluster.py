@@ -7,9 +7,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from conclave import Clients, RespError, exploration, test
-from conclave.language import harm
-from conclave.language.outages import Speed
+from conclave import Clients, RespError, Speed, exploration, harm, test
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (ATOMIC, MAJORITY, Cell,

@@ -5,12 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Dict, List, Mapping, Optional, Tuple
 
-from conclave.common.table import Table
-from conclave.observed.commands import short
-from conclave.observed.failed_run import Call, FailedRun, LabReport
-from conclave.observed.frames import OUTCOMES, Frame
-from conclave.observed.history import Event, History, history_of, listed
-from conclave.observed.key_history import failed_keys, key_events, key_subject
+from conclave import (OUTCOMES, Call, Event, FailedRun, Frame, History,
+                      LabReport, Table, failed_keys, history_of, key_events,
+                      key_subject, listed, short)
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 

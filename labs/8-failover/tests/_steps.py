@@ -9,8 +9,7 @@ from __future__ import annotations
 import functools
 from typing import Any, Optional
 
-from conclave import Cluster, coroutines, test
-from conclave.observed.frames import OUTCOMES, encode_request
+from conclave import OUTCOMES, Cluster, coroutines, encode_request, test
 
 from . import detector
 from .causes import lately

@@ -10,9 +10,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Sequence
 
-from conclave import Clients, coroutines, exploration, test
-from conclave.language import harm
-from conclave.language.outages import Speed
+from conclave import Clients, Speed, coroutines, exploration, harm, test
 
 from .causes import explained, not_accused
 from .words import (HELD, JOINING, ONCE, Member, others, says, until_group,

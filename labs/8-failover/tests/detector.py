@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from typing import Any, Sequence
 
-from conclave import Cluster, test
-from conclave.language.durations import WIDTH_HINT, long_durations_ms, suspend
+from conclave import WIDTH_HINT, Cluster, long_durations_ms, suspend, test
 
 from .messages import Method
 from .causes import explained, lately, not_beating

@@ -6,8 +6,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, List, Sequence, Set, Tuple
 
-from conclave import Cluster, test
-from conclave.language import harm
+from conclave import Cluster, harm, test
 
 from .messages import Method, View, command
 from .drawn import DETECT_MS

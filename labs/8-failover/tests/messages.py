@@ -6,9 +6,7 @@ import functools
 import struct
 from typing import Any, List, NamedTuple, Sequence, Tuple
 
-from conclave import BadBytes, Failure, Message, Reader
-from conclave.language.client import describe
-from conclave.observed.commands import short
+from conclave import BadBytes, Failure, Message, Reader, describe, short
 
 _VIEW = ("view", "span")
 _MEMBER = struct.Struct("<IQ")

@@ -6,11 +6,9 @@ from __future__ import annotations
 import contextlib
 from typing import Dict, Iterator, List, Optional, Tuple
 
-from conclave import BadBytes, Frame
-from conclave.common.table import Table
-from conclave.observed.failed_run import FailedRun, LabReport
-from conclave.observed.history import Event, History, Subject, history_of
-from conclave.observed.key_history import failed_keys, key_events, key_subject
+from conclave import (BadBytes, Event, FailedRun, Frame, History, LabReport,
+                      Subject, Table, failed_keys, history_of, key_events,
+                      key_subject)
 
 from .messages import Method, View, read_view
 

@@ -6,8 +6,8 @@ import asyncio
 import math
 from typing import Any, Callable
 
-from conclave import RESTORE, Cluster, Method, follow, leads, power_cut, test
-from conclave.language import harm
+from conclave import (RESTORE, Cluster, Method, follow, harm, leads, power_cut,
+                      test)
 from conclave_lab_4_persistence.words import latest_life
 
 from .below import elects, serves, spare_waits

@@ -5,9 +5,7 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave import Clients, leads, test
-from conclave.common.resp import encode_command
-from conclave.language import harm
+from conclave import Clients, encode_command, harm, leads, test
 
 from conclave_lab_5_kv.words import BRISK, others
 

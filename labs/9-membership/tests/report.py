@@ -4,12 +4,9 @@ from __future__ import annotations
 
 from typing import Dict, List, Optional, Tuple
 
-from conclave import Method
-from conclave.observed.entry_history import entries_of, term_at
-from conclave.observed.failed_run import Call, FailedRun, LabReport
-from conclave.observed.history import (Event, History, Subject, history_of,
-                                       listed)
-from conclave.observed.key_history import command_events, key_history
+from conclave import (Call, Event, FailedRun, History, LabReport, Method,
+                      Subject, command_events, entries_of, history_of,
+                      key_history, listed, term_at)
 
 from .messages import voters_text
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from conclave import test
-from conclave.language.seat import sit
+from conclave import sit, test
 from conclave_lab_6_lease.words import (NEAR_MS, PROMISE, PROMISE_MS,
                                         WATCH, granted, refused)
 
