@@ -33,7 +33,6 @@ from .language.peer import NoFrame, Peer
 from .language.seat import (ErrorReply, Follower, Seat, follow, leads,
                             power_cut, sit)
 from .language.start import start_crashing, try_start
-from .observed import waits
 from .observed.commands import Command, keys_of, short
 from .observed.entry_history import entries_of, term_at
 from .observed.failed_run import END, Call, FailedRun, LabReport

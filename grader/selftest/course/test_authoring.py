@@ -176,7 +176,7 @@ class NewLab(unittest.TestCase):
 
     def test_only_a_lab_of_the_kit_must_state_its_hours(self):
         self.assertEqual(self.problems(), [])
-        with mock.patch("basics.strays._yielding", lambda: ["50-bids"]):
+        with mock.patch("basics.strays.yielding", lambda: ["50-bids"]):
             self.assertRegex("".join(self.problems()), "README.md:1: add a")
 
     def test_a_header_clashes_only_with_those_of_its_node(self):

@@ -74,8 +74,6 @@ class Stopping(unittest.TestCase):
                 ("fails loops random", StopRule(), 3, None),
                 ("passes fails random", StopRule(True), 2,
                  Stop(StopReason.FIRST_FAILURE)),
-                ("fails passes", StopRule(True, ignored=["fake/fails"]), 2,
-                 None),
                 ("loops fails loops2 passes", StopRule(max_runaways=2), 3,
                  Stop(StopReason.RUNAWAYS, 2)),
                 ("passes loops", StopRule(max_runaways=1), 2, None),

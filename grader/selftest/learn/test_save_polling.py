@@ -83,7 +83,7 @@ class Polling(Folder):
         selects = types.SimpleNamespace(
             select=self.select)
         for module, name, value in (
-                (watch, "_state_of", costly_state_of), (watch, "time", clock),
+                (watch, "state_of", costly_state_of), (watch, "time", clock),
                 (saves, "time", clock), (saves, "select", selects)):
             patch = mock.patch.object(module, name, value)
             patch.start()

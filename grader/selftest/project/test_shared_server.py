@@ -141,12 +141,12 @@ class Classmates(OnServer):
                 ([], 8, 50, 1), (["--jobs=1"], 1, None, 1),
                 (["--jobs=8"], 2, None, 4)):
             with mock.patch.multiple(cpus, _room=lambda: room,
-                                     _tests_at_once=tests, _max_workers=3):
+                                     tests_at_once=tests, max_workers=3):
                 grade_settings.resolve(options.parse(args),
                                        grade_settings.Code(ROOT))
                 self.assertEqual(cpus.workers(128), expected, (args, room))
         self.assertGreater(options.parse([]).jobs, 0)  # Scripts may read it.
-        with mock.patch.multiple(cpus, _room=lambda: 400, _max_workers=None):
+        with mock.patch.multiple(cpus, _room=lambda: 400, max_workers=None):
             self.assertEqual(surroundings.limit_jobs(16, 4), 2)
             self.assertEqual(cpus.workers(128), 16)
 

@@ -66,7 +66,7 @@ class Search(Base):
                 outcomes |= {type(copy.destroyed_by).__name__
                              for copy in copies}
         self.assertEqual(outcomes, {"NoneType", "Change", "Crash", "Sync",
-                                    "_Replacement"})
+                                    "Replacement"})
 
     def test_a_match_may_be_part_of_another_command_or_chance(self):
         world = self.watched()

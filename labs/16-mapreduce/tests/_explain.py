@@ -9,7 +9,8 @@ import zlib
 from dataclasses import dataclass
 from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
-from conclave import Frame, listed, method_name, waits
+from conclave import Frame, listed, method_name
+from conclave.observed import waits
 
 from ._chart import CUT_OFF, DOWN, PAUSED, Outage
 from ._inputs import Job
