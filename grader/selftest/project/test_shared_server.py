@@ -146,7 +146,7 @@ class Classmates(OnServer):
                                        grade_settings.Code(ROOT))
                 self.assertEqual(cpus.workers(128), expected, (args, room))
         self.assertGreater(options.parse([]).jobs, 0)  # Scripts may read it.
-        with mock.patch.multiple(cpus, _room=lambda: 400, max_workers=None):
+        with mock.patch.multiple(cpus, room=lambda: 400, max_workers=None):
             self.assertEqual(surroundings.limit_jobs(16, 4), 2)
             self.assertEqual(cpus.workers(128), 16)
 
