@@ -2,8 +2,8 @@
  * node.h - what lab code asks of the node it runs in.
  *
  * A process may hold many nodes (the simulator loads one copy of this code for
- * each), so everything here belongs to "this node". The functions pass through
- * the door (host.h); none suspends.
+ * each), so everything here belongs to "this node". The same functions work in
+ * the simulator and in a real process (host.h). None of them suspends.
  */
 #ifndef CONCLAVE_NODE_H
 #define CONCLAVE_NODE_H

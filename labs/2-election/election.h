@@ -2,9 +2,8 @@
  * election.h - Lab 2: choosing a leader (the Raft paper, section 5.2).
  *
  * This stage writes raft.current_term, voted_for, role and leader (raft.h), and
- * keeps the first two in the store. It campaigns, votes, and steps down. What a
- * leader then does with its office is the replication stage's business: in
- * this lab the kit's plain heartbeats.
+ * keeps the first two in the store. It campaigns, votes, and steps down. Lab 3
+ * implements the leader's work. Until then, the kit sends its heartbeats.
  */
 #ifndef CONCLAVE_ELECTION_H
 #define CONCLAVE_ELECTION_H

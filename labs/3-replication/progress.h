@@ -40,7 +40,8 @@ uint64_t progress_next(int id);
  * Else a request without entries asks first whether they do. */
 bool progress_is_sure(int id);
 
-/* Whether that is asked at once, rather than by the next heartbeat. */
+/* Returns whether to send that request without entries now. If not, the next
+ * heartbeat checks whether the logs match. */
 bool progress_asks(int id);
 
 /* A request leaves with count entries, from next on. */

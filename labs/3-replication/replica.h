@@ -46,8 +46,8 @@ uint64_t leader_append(struct bytes command);
 /* The newest round of confirmation that somebody has asked for. */
 uint64_t leader_round(void);
 
-/* Whether a peer is sent a request for the sake of a round alone. A heartbeat
- * carries the round to all of them anyway. */
+/* Returns whether a new round of confirmation needs an extra request to this
+ * peer. If not, the peer gets the round with its next regular request. */
 bool leader_asks(int id);
 
 /* What some peer is known to hold, or has answered, has risen: count again. */

@@ -161,7 +161,7 @@ async def own_sync_fails(c: Cluster) -> None:
             explains="vote-quorum")
 async def wins_once(c: Cluster) -> None:
     """Both peers refuse after 400 ms. In the next term, node 2 grants its
-    vote, and later node 3 does too."""
+    vote, and later node 3 does too. At last, the leader crashes."""
     two, three = seats = await sit(c, 2, 3)
     asked = [await seat.asked_for_vote() for seat in seats]
     await c.sleep(400)
@@ -177,10 +177,17 @@ async def wins_once(c: Cluster) -> None:
         await c.sleep(100)
         await _check_state(c, "The node's own vote and one more are a "
                            "majority of three.", role="leader", leader=1)
+        await _check_state(c, "A leader keeps its vote for itself, or it "
+                           "could vote twice in its term.", voted_for=1)
     count = sum(one.to == 2 for one in heartbeats(c, 0))
     c.check(count == 1, expected="the new leader sends node 2 one heartbeat",
             observed=f"it sent {count}",
             hint="Call replication_lead once, after set_role.")
+    await three.ask_vote(2)  # Its reply waits for a sync.
+    await c.restart(1)
+    await sit(c, 2, 3)
+    await _check_state(c, "A leader keeps its vote in the store too.", term=2,
+                       voted_for=1)
 
 
 @_candidate("A vote that arrives after its election wins nothing",
