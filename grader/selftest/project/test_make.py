@@ -74,7 +74,7 @@ class Make(unittest.TestCase):
             tree = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
             (tree / "grader").mkdir()
             for name in (*marks, "Makefile", "handout", "labs", "grader/basics",
-                         "grader/conclave", "grader/packing", "grader/words.mk"):
+                         "grader/conclave", "grader/packing", "grader/make"):
                 source = ROOT / name if (ROOT / name).exists() else ROOT
                 (tree / name).symlink_to(source)
             lines = self.make("-C", str(tree)).splitlines()

@@ -155,9 +155,7 @@ class Container(Scratch):
 
     def test_the_variables_that_the_kit_reads_reach_the_container(self):
         """These are make's, and those that the manual sets for a command."""
-        names = set(re.findall(
-            r"(?m)^make variable (\w+)$", "".join(
-                path.read_text() for path in ROOT.glob("solution/*/*/words"))))
+        names = {"ARGS", "BUILD", "CFLAGS", "FLAVOUR", "LAB", "SUBMISSION"}
         for page in ROOT.glob("docs/*.md"):
             names.update(re.findall(r"\b([A-Z_]+)=\S+ (?:make |grader/)",
                                     page.read_text()))
@@ -278,7 +276,7 @@ class Mac(Scratch):
         self.tool("uname", "echo Darwin")
         self.tool("id", "echo 501")
         self.kit = self.bin / "Ada's labs"
-        (self.kit / "grader").mkdir(parents=True)
+        shutil.copytree(ROOT / "grader/make", self.kit / "grader/make")
         (self.kit / "Containerfile").touch()
         for name in "Makefile", "grader/container", "grader/grade", \
                 "grader/launch.py", "grader/convert":

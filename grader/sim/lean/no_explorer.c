@@ -2,7 +2,7 @@
  * no_explorer.c - replaces the randomized tests in a lean simulator.
  *
  * A student's first checks are scripted, so the first build leaves out
- * explore/ and linear/ (see is_lean in the Makefile). This file defines every
+ * explore/ and linear/ (see is_lean in make/labs.mk). This file defines every
  * function of theirs that the rest of the simulator refers to.
  */
 #include <stdbool.h>

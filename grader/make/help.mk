@@ -1,6 +1,41 @@
-# What `make` prints without a target: the first commands for this tree's user.
-# It must fit a terminal of 24 lines and 80 columns. Included by the Makefile.
+# Prints the lists of targets.
 
+# `make help` lists the targets that have a description. The mark ## is for every
+# user, ##! for a student who has the repository, and ##+ for a maintainer (V=1).
+# $1 is a heading, $2 the pattern that follows ##, and $3 the makefiles.
+list_targets = sed -e :a -e '/\\$$/{N;s/\\\n//;ba' -e '}' $3 | \
+    sed -n 's/^\([a-z0-9_.-]*\):[^\#]*\#\#$2 \(.*\)/  \1|\2/p' | \
+    { echo; echo '$1:'; awk -F'|' '{ printf "%-25s %s\n", $$1, substr($$0, length($$1) + 2) }'; }
+common_makefiles = $(filter-out %.d %/instructor.mk %/bench.mk,$(MAKEFILE_LIST))
+
+help:
+	@echo 'make TARGET [VARIABLE=VALUE ...]'
+	@$(call list_targets,For students,$(if $(wildcard solution),!*),$(common_makefiles))
+ifneq ($(wildcard solution),)
+	@$(call list_targets,For instructors,,grader/packing/instructor.mk)
+ifneq ($(V),)
+	@$(call list_targets,For maintainers,+,$(common_makefiles))
+	@$(call list_targets,Benchmarks,+,grader/bench/bench.mk)
+endif
+endif
+	@echo
+	@echo 'FLAVOUR=release|debug|asan   how to compile (default: release)'
+	@echo 'SUBMISSION=DIR               the code to grade; labs is your own'
+	@echo 'ARGS="..."                   arguments for grader/grade; try --help'
+	@echo 'V=1                          print every command'
+	@echo
+ifneq ($(wildcard solution),)
+	@echo 'make grade                   grades the reference solution'
+	@echo 'make workspace               makes a directory in which you do the labs'
+	@echo 'make help V=1                also lists the maintainers'\'' targets and the benchmarks'
+else
+	@echo 'make learn                   shows your next step'
+	@echo 'make grade ARGS=rpc          grades your lab 1'
+	@echo 'make grade                   grades every lab that you have started'
+endif
+
+# What `make` prints without a target: the first commands for this tree's user.
+# It must fit a terminal of 24 lines and 80 columns.
 overview_heading = printf '\n%s\n' $(call q,$1)
 overview_line = printf '  make %-21s %s\n' $(call q,$1) $(call q,$2)
 

@@ -1,4 +1,4 @@
-# Which variables a person may give to make. Included by the Makefile.
+# Which variables a person may give to make.
 
 # A person may give each variable in capitals that the makefiles read and do not set.
 # They are searched only if the command line has a variable. Without awk, none is refused.
@@ -6,7 +6,7 @@ READ = $(sort $(shell awk '/^(export )?[A-Z_]+ *[:+]?=/ { own[$$1 == "export" ? 
     { while (match($$0, /[$$][(][A-Z][A-Z_]*[)]/)) { \
         read[substr($$0, RSTART + 2, RLENGTH - 3)]; $$0 = substr($$0, RSTART + RLENGTH) } } \
     END { for (name in read) if (!(name in own)) print name }' $(wildcard Makefile \
-    grader/*.mk grader/*/*.mk grader/conclave/*/*.mk labs/*/commands.mk) 2>/dev/null))
+    grader/*/*.mk labs/*/commands.mk) 2>/dev/null))
 GIVEN = $(filter-out CURDIR MFLAGS OS $(filter-out %FLAGS,$(GIVEN_TO_TOOLS)),$(READ)) \
         $(NAMES:%=STAGE_%) \
         $(foreach name,$(NAMES),$(addprefix $(name).,app below flags))

@@ -1,0 +1,36 @@
+# The commands that compile and link, for each flavour and compiler.
+
+# Valgrind 3.19 cannot read clang's DWARF 5.
+flags_release := -O2 -gdwarf-4
+flags_debug := -O0 -gdwarf-4
+# (The address sanitizer says more of objects that are too small.)
+flags_asan := -O1 -g -fsanitize=address,undefined -fno-omit-frame-pointer \
+              -fno-sanitize-recover=undefined -fno-sanitize=object-size
+flavour_flags := $(flags_$(notdir $(O)))
+ifeq ($(flavour_flags),)
+$(error FLAVOUR=$(FLAVOUR) is unknown: use release, debug or asan)
+endif
+
+WARNINGS := -Wall -Wextra -Wno-unused-parameter -Wshadow -Wstrict-prototypes \
+            -Wmissing-prototypes -Wvla $(if $(WERROR),-Werror)
+# gcc's major version. It is empty for clang, which does not know -dumpspecs.
+GCC_MAJOR := $(firstword $(subst ., ,$(shell \
+    $(CC) -dumpspecs >/dev/null 2>&1 && $(CC) -dumpversion)))
+# gcc 8 warns about a designated initializer that contains a compound literal.
+WARNINGS += $(if $(filter 8,$(GCC_MAJOR)),-Wno-missing-field-initializers)
+# A file that includes itself would keep a compiler busy for hours, unless it
+# gives up by itself (as clang does).
+MAX_ERRORS := $(if $(GCC_MAJOR),-fmax-errors=20)
+# A lab must mean the same on x86-64 and on ARM64, where char is unsigned by default
+# and a compiler may fuse a multiplication with an addition.
+DIALECT := -std=c11 -fsigned-char -ffp-contract=off
+# Reports read a function's name from a failed assert(); clang would give its prototype.
+DIALECT += $(if $(GCC_MAJOR),,-D__PRETTY_FUNCTION__=__func__)
+COMPILE = $(CC) $(DIALECT) $(flavour_flags) $(WARNINGS) $(MAX_ERRORS) $(CFLAGS)
+LINK := $(CC) $(flavour_flags) $(LDFLAGS)
+UV_CFLAGS := $(shell pkg-config --cflags libuv 2>/dev/null)
+# Before glibc 2.34, these two libraries are separate, and libuv.pc may not name them.
+UV_LIBS := $(shell pkg-config --libs libuv 2>/dev/null || echo -luv) -lpthread -ldl
+# A libuv outside the system's directories must be found at run time, too.
+UV_LIBS += $(patsubst -L%,-Xlinker -rpath=%,$(filter -L%,$(UV_LIBS)))
+export UV_CFLAGS UV_LIBS

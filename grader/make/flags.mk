@@ -1,0 +1,70 @@
+# The flags that differ between the kit, the grader's programs and lab code.
+
+# What some targets have of their own; no others have what the environment holds.
+INCLUDES :=
+LINK_FLAGS :=
+PIC :=
+STAGE_FLAGS :=
+
+$(O)/handout/%: INCLUDES = $(KIT_INCLUDES)
+$(O)/handout/uv/%: INCLUDES = $(KIT_INCLUDES) $(UV_CFLAGS)
+# `--version` of a node names the kit.
+$(O)/handout/uv/main.c.o: INCLUDES = $(KIT_INCLUDES) $(UV_CFLAGS) \
+                                     -DCONCLAVE_VERSION='"$(shell cat grader/VERSION)"'
+# A first grade spends most of its time in the compiler, and -Og compiles 40% faster
+# than -O2. The grader's own programs need only line numbers, and -O2 only in the files
+# that lead a profile of a grade. The same holds for a node's start and its rare work.
+is_release := $(filter release,$(notdir $(O)))
+COLD_FLAGS := $(if $(is_release),$(if $(filter -O%,$(CFLAGS)),,-Og))
+TOOL_FLAGS = $(if $(is_release),-g1) $(if $(filter $(HOT_TOOLS),$<),,$(COLD_FLAGS))
+HOT_TOOLS := $(addprefix grader/,linear/% net/frame.c net/rng.c rules/table.c \
+    sim/shim.c sim/commands/hex.c \
+    $(patsubst %,sim/world/%.c,cell events guest host memory world))
+COLD_NODE := $(addprefix $(O)/handout/,runtime/config% runtime/backup% clients/resp_% \
+    $(patsubst %,clients/client_%.c.o,cluster commands health help info open profile refuse \
+        sentinel) \
+    $(patsubst %,uv/%.c.o,acts address belong call_names conclave_bound conclave_moves \
+        conclave_slowness conclave_writer dial disk_names folder forecast greet lookup main manifest \
+        pace preface read_config trace watch) uv/tool_% node/node_addresses.c.o \
+    $(patsubst %,node/boot_%.c.o,compare handover health recall record refusal samples voters) \
+    $(foreach name,$(NAMES),$($(name).cold:=.o)))
+$(COLD_NODE): STAGE_FLAGS = $(if $(is_release),-g1) $(COLD_FLAGS)
+# What a skeleton defines may wait for the student's code to use it; and a struct of
+# the kit's may have grown since a stage has filled it in.
+$(OUT)/obj/%: INCLUDES = $(KIT_INCLUDES) -Wno-unused-function \
+                         -Wno-unused-variable -Wno-missing-field-initializers \
+                         $(if $(GCC_MAJOR),,-Wno-unused-but-set-global)
+$(O)/grader/%: INCLUDES = $(TOOL_INCLUDES) $(UV_CFLAGS) $(TOOL_FLAGS)
+# A sanitizer would not live within the limits that it sets.
+$(O)/grader/confine/%: INCLUDES = -fno-sanitize=all
+
+# What nodes are made of goes into programs and shared objects alike.
+# Frame pointers let the memory checks trace an allocation through the kit.
+NODE_FLAGS := -fPIC -fno-semantic-interposition -fno-omit-frame-pointer
+$(O)/handout/% $(OUT)/obj/%: PIC = $(NODE_FLAGS)
+$(SHIM): PIC = $(NODE_FLAGS) -fvisibility=hidden -fno-builtin
+
+# Every compiler must accept the lab code that gcc 12 accepts, as far as it has switches
+# for that. These warnings are errors in newer compilers, or in some distributions.
+# gcc rejects a name that it does not know.
+LIBERTIES := format-security implicit-function-declaration implicit-int \
+             incompatible-pointer-types int-conversion parentheses return-type
+ifeq ($(GCC_MAJOR),)
+LIBERTIES += atomic-access incompatible-function-pointer-types return-mismatch
+LIKE_GCC_12 := -Wno-unknown-warning-option
+else ifeq ($(filter $(GCC_MAJOR),4 5 6 7 8 9 10 11 12 13),)
+LIBERTIES += declaration-missing-parameter-type return-mismatch
+# Since gcc 15, {0} clears only the first member of a union by default.
+LIKE_GCC_12 := -fpermissive $(if $(filter 14,$(GCC_MAJOR)),,-fzero-init-padding-bits=unions)
+else
+LIKE_GCC_12 :=
+endif
+LIKE_GCC_12 += $(if $(filter -Werror,$(COMPILE)),,\
+                   $(filter-out $(patsubst -Werror=%,-Wno-error=%,$(CFLAGS)),$(LIBERTIES:%=-Wno-error=%)))
+
+# A tail call would hide a line of lab code from a backtrace. A frame of half a
+# coroutine's stack is about to overflow it. With DWARF 5, addr2line may attribute
+# a header's function to the file that uses it.
+LAB_CODE_FLAGS := -fno-optimize-sibling-calls -Wframe-larger-than=131072 $(LIKE_GCC_12) \
+                  $(if $(filter -g0,$(CFLAGS)),,-gdwarf-4)
+MEMCHECK_FLAGS :=
