@@ -66,7 +66,7 @@ def _was_graded(entry: Entry, one: Graded, records: Sequence[history.Record]
 
 
 def _has_sources(entry: Entry, one: Graded) -> bool:
-    """Kits up to 1.6 kept no digest of the download, only its files."""
+    """Compares the files, for a result without the download's digest."""
     def sources(top: pathlib.Path) -> Set[bytes]:
         return {path.read_bytes() for path in top.rglob("*.c")
                 if path.is_file()}

@@ -51,12 +51,6 @@ class Posted:
         self._results = results
         self._data: Dict[str, Any] = \
             store.read_json(results / store.POSTED) or {}
-        if not self._data and any(map(self._exists, PLATFORMS)):
-            # Kits 1.1 and 1.2 kept no record. Their last grades stand in.
-            self._data["old_grades"] = {
-                path.parent.name: store.read_json(path).get("final")
-                for path in results.glob(f"{store.STUDENTS}/*/{store.GRADE}")}
-            self._save()
 
     def path(self, platform: str) -> pathlib.Path:
         return self._results / f"{platform}.csv"
@@ -99,8 +93,7 @@ class Posted:
         return stale
 
     def _is_current(self, platform: str, told: Class) -> bool:
-        """A file may have a grade for missing work, which the digest omits.
-        Kits up to 1.11 did not record the drops."""
+        """A file may have a grade for missing work, which the digest omits."""
         dropped = _dropped(told)
         return bool(self._data.get(platform) == _digest(told) and
                     self._data.get(f"{platform}: dropped", dropped) == dropped)

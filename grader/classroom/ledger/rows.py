@@ -2,8 +2,7 @@
 
 A row is stored as text, in a format that released kits share. Compare its
 columns through value(), points(), moment() and subjects(), never as text. The
-cause of a change is the columns that differ. A row from an older kit lacks the
-columns that the kit did not record.
+cause of a change is the columns that differ. A stored row may lack columns.
 """
 
 from __future__ import annotations
@@ -113,8 +112,8 @@ def of_class(grades: Class) -> List[Row]:
     return sorted(found, key=lambda row: row["student"])
 
 
-def of_older_kit(results: pathlib.Path) -> List[Row]:
-    """The last report of a kit that kept no ledger."""
+def of_last_report(results: pathlib.Path) -> List[Row]:
+    """For a directory without a ledger."""
     found = []
     for path in sorted(results.glob(f"{store.STUDENTS}/*/{store.GRADE}")):
         grade = store.read_json(path)

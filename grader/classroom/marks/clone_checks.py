@@ -1,7 +1,6 @@
 """Finds work in a git clone that the graded commit lacks, and doubtful times.
 
-The facts are in meta["clone"] (intake/platforms.py), which results of kits up
-to 1.7 do not have.
+The facts are in meta["clone"] (intake/platforms.py).
 """
 
 from __future__ import annotations

@@ -68,8 +68,8 @@ def has_result(upload: Graded, attempt: Attempt) -> bool:
 
 
 def shows_history(upload: Graded) -> bool:
-    """Whether the download lists all attempts of the upload's students. Kits
-    up to 1.13 did not record that, but listed no others if it did not."""
+    """Whether the download lists all attempts of the upload's students. If
+    that is not recorded, it does if it lists any."""
     kinds = {kind for kind, *_ in upload.meta.get("offered", ())}
     return bool(upload.meta.get("has_history", kinds - {COMMIT}))
 
@@ -80,7 +80,7 @@ def _was_selected(upload: Graded, attempt: Attempt) -> bool:
         kinds = {graded.kind, attempt.kind}
         return graded.id == attempt.id and (
             len(kinds) == 1 or kinds == {DOWNLOAD, FILES})
-    # Older kits stored no file names.
+    # The names of its files are not recorded.
     return attempt.home == submitter(upload) and (
         graded.kind == attempt.kind == DOWNLOAD or graded[:3] == attempt[:3])
 

@@ -18,7 +18,7 @@ from ..results import store
 from ..results.store import Graded
 from ..roster.identity import Directory, Unknown, label, real_name
 from .partners import submitter
-from .points_table import ONLY_TOTAL, PERSONAL, TEAM, Column, is_total, read
+from .points_table import ONLY_TOTAL, PERSONAL, TEAM, Column, read
 
 TEMPLATE = "points.csv"  # in RESULTS/answers/, for the instructor to fill in
 INTERVIEW_TEMPLATE = "interview-points.csv"  # in RESULTS/interviews/
@@ -44,31 +44,6 @@ class Manual:
     @property
     def is_personal(self) -> bool:
         return self.scope == PERSONAL if self.scope else self.is_interview
-
-
-def load(results: pathlib.Path) -> List[Column]:
-    """The columns that an older kit stored in manual.json, without the totals
-    that kit 1.3 kept next to their columns."""
-    try:
-        kept = [Column(**one, is_old=True)
-                for one in store.read_json(results / store.MANUAL) or ()]
-    except TypeError:
-        raise Trouble(f"{results / store.MANUAL} is damaged; delete it and "
-                      "give --manual again") from None
-    detailed = {one.source for one in kept if not is_total(one.name)}
-    return [one for one in kept
-            if not is_total(one.name) or one.source not in detailed]
-
-
-def save(results: pathlib.Path, columns: Sequence[Column]) -> None:
-    """Writes back what is left of an older kit's columns."""
-    old = [{key: getattr(one, key) for key in ("name", "most", "source",
-                                               "rows")}
-           for one in columns if one.is_old]
-    if old:
-        store.write_json(results / store.MANUAL, old)
-    else:
-        (results / store.MANUAL).unlink(missing_ok=True)
 
 
 def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
@@ -148,13 +123,10 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
             before, comment = manual.points.get(student, (row["points"], ""))
             other = origins.setdefault((name, student), column)
             if before != row["points"]:
-                text = (f"{row['name']} has {before:g} for '{name}' in "
-                        f"{other.source} but {row['points']:g} in "
-                        f"{column.source}, line {row['line']}")
-                if not (other.is_old and column.is_old):
-                    raise Trouble(f"{text}; {CONFLICT}")
-                warnings.append(notice(
-                    "second-used", "{}; the second was used", text))
+                raise Trouble(
+                    f"{row['name']} has {before:g} for '{name}' in "
+                    f"{other.source} but {row['points']:g} in "
+                    f"{column.source}, line {row['line']}; {CONFLICT}")
             manual.points[student] = (row["points"], row["comment"] or comment)
             if row["comment"]:
                 manual.shareable[student] = row.get("shareable",
@@ -319,8 +291,7 @@ def _separate_totals(entered: Sequence[Tuple[Column, Dict[str, Any]]]
                      ) -> List[str]:
     """Files with only a total are parts of one table if their students differ.
     Otherwise each gets its own name, so that they add up. Returns warnings."""
-    totals = [(one, rows) for one, rows in entered
-              if one.name == ONLY_TOTAL and not one.is_old]
+    totals = [(one, rows) for one, rows in entered if one.name == ONLY_TOTAL]
     students = [student for _, rows in totals for student in rows]
     if len(set(students)) == len(students) and len(
             {(one.most, _is_interview(one)) for one, _ in totals}) < 2:

@@ -35,7 +35,7 @@ class Team(NamedTuple):
     uploaders: Tuple[str, ...]  # whose attempts may count, in the listed order
     is_listed: bool = False     # by the staff, and not only by a platform
     preferred: Tuple[str, ...] = ()  # uploaders who beat a later upload
-    has_override: bool = False  # Otherwise an older kit's rule prefers them.
+    has_override: bool = False  # Otherwise they are preferred until a regrade.
 
 
 class CommitLimit(NamedTuple):
@@ -61,8 +61,8 @@ class Why(enum.Enum):
     OVERRIDE = "an override selects it"
     LATER = "it is the later one"
     # With the following reasons, the order of the uploads is not certain.
-    OLDER_KIT = ("{name} is listed first and an older kit graded them; after "
-                 "a regrade, the later one counts")
+    STORED = ("{name} is listed first, which decided when they were graded; "
+              "after a regrade, the later one counts")
     FLAGGED = "Canvas flags it as late, so it may be the later one"
     UNTIMED = "the other one has no time"
     SERIAL = "the platform gave it a higher number, so it may be the later one"
@@ -265,7 +265,7 @@ class _Contest:
         if low.punctuality < high.punctuality:
             return Why.TOO_LATE
         if low.is_preferred < high.is_preferred:
-            return Why.OVERRIDE if self._team.has_override else Why.OLDER_KIT
+            return Why.OVERRIDE if self._team.has_override else Why.STORED
         if low.is_flagged < high.is_flagged:
             return Why.FLAGGED
         if low.moment < high.moment:

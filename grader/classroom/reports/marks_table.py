@@ -7,19 +7,17 @@ is saved as marks-edited-HASH.csv, and is a warning for as long as it exists.
 from __future__ import annotations
 
 import contextlib
-import hashlib
 import pathlib
 from typing import Dict, List
 
 from conclave.common import times
 
-from ..common import cells
 from ..common.notice import notice
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 from ..results import store
 
-_NAME, _DIGEST = "marks.csv", ".marks-digest"
+_NAME, _DIGEST = store.MARKS, store.MARKS_DIGEST
 
 
 def write(results: pathlib.Path, text: str) -> None:
@@ -28,7 +26,7 @@ def write(results: pathlib.Path, text: str) -> None:
 
 
 def _digest(data: bytes) -> str:
-    return hashlib.sha256(data).hexdigest()[:8]
+    return store.digest(data)[:8]
 
 
 def _rows(results: pathlib.Path) -> Dict[str, Dict[str, str]]:
@@ -47,23 +45,11 @@ def reported_times(results: pathlib.Path) -> Dict[str, str]:
     return found
 
 
-def _is_edited(results: pathlib.Path, digest: str) -> bool:
-    if (results / _DIGEST).exists():
-        return (results / _DIGEST).read_text() != digest
-    # Kits up to 1.6 kept no digest.
-    for student, row in _rows(results).items():
-        grade = store.read_json(
-            results / store.STUDENTS / student / store.GRADE)
-        if grade and cells.number(row.get("final", "")) != grade.get("final"):
-            return True
-    return False
-
-
 def save_edits(results: pathlib.Path) -> List[str]:
     """Call this before grades change. Returns a warning per saved version."""
     if (results / _NAME).is_file():
         data = (results / _NAME).read_bytes()
-        if _is_edited(results, _digest(data)):
+        if (results / _DIGEST).read_text() != _digest(data):
             store.write_bytes(results / f"marks-edited-{_digest(data)}.csv",
                               data)
         store.write_text(results / _DIGEST, _digest(data))

@@ -169,7 +169,7 @@ def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
 
 
 def _locate(inputs: Inputs, name: str) -> pathlib.Path:
-    """An earlier lab's results. Kits up to 1.5 stored absolute paths."""
+    """An earlier lab's results. The stored path may be absolute."""
     home = inputs.results.resolve()
     places = [home / name, pathlib.Path(inputs.sources.locate(name))]
     if os.path.isabs(name):

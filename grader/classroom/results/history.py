@@ -30,12 +30,12 @@ class Record:
     # Each time that was given for it, the newest last. "" stands for none.
     times: List[str] = field(default_factory=list)
     is_timed_by_moodle: bool = False
-    # Kits up to 1.12 did not store the following. See marks/repeats.py.
+    # For marks/repeats.py:
     content: str = ""             # a digest of only the code and the answers
     source: Optional[str] = None  # of the last time
     # The times of earlier uploads of these files, each with its source.
     repeats: Dict[str, str] = field(default_factory=dict)
-    # Kits up to 1.13 did not store the following. See intake/attempt.py.
+    # As in intake/attempt.py:
     authors: List[str] = field(default_factory=list)  # of a platform's group
     version: int = 0
     serial: int = 0

@@ -2,7 +2,7 @@
 
 Grading stores it in meta.json. A report then adds keys in memory, in this
 order: pending.py, roster/enrollment.py, roster/drops.py, marks/attempts.py and
-marks/deadlines.py. A key is absent before its stage, and in some older kits.
+marks/deadlines.py. A key is absent before its stage.
 """
 
 # The student. A partner never gets these from the member who uploaded.
@@ -21,7 +21,6 @@ PERSON = (
 # From the rosters. Each member of a team keeps these.
 ENROLLMENT = (
     "until_from",               # the roster with the extension
-    "has_old_times",            # from a roster that kit 1.4 or older stored
     "has_roster_id", "dropped")
 # The time of the upload, and the roster that has it.
 TIME = ("when", "when_from")

@@ -55,7 +55,7 @@ def with_pending(results: pathlib.Path, graded: Sequence[Graded]
         GONE: one.student not in data.get("submissions", [one.student])})
         for one in graded}
     for student, shown in data.get("submissions", {}).items():
-        facts = data.get("expected", {}).get(student) or {  # an older kit's
+        facts = data.get("expected", {}).get(student) or {
             "submission": shown,
             "id": "".join(re.findall(r"-(\d+)\Z", student))}
         old = rows.get(student)

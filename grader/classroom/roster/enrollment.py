@@ -29,9 +29,6 @@ from .matching import match
 from .people import TEST_STUDENT, CANVAS, MOODLE, PLAIN, Person, Roster
 
 ABSENT = "nothing was submitted"
-_KEPT = ("name", "line", "number", "ids", "when", "until", "group", "label",
-         "id_columns")
-_EARLIER = " (earlier version)"
 
 
 @dataclasses.dataclass
@@ -40,7 +37,6 @@ class Kept:
 
     roster: Roster
     comma: str = ","
-    time_headings: Sequence[str] = ()
     test_students: Sequence[str] = ()  # their numbers
 
 
@@ -60,61 +56,12 @@ def _flag_test_students(rows: Sequence[Graded], numbers: Container[str]
             row.meta.update(dropped=True, is_test_student=True)
 
 
-def load(results: pathlib.Path) -> List[Kept]:
-    """The lists that an older kit stored in people.json, the oldest first."""
-    data: Any = store.read_json(results / store.PEOPLE)
-    try:
-        return [Kept(Roster(str(one["from"]), str(one["kind"]),
-                            [Person(**person) for person in one["people"]],
-                            chosen=one.get("chosen", {}), is_old=True),
-                     one.get("comma", ","), one.get("time_headings", ()))
-                for one in ([*data.get("earlier", ()), data] if data else ())]
-    except (KeyError, TypeError, ValueError, AttributeError):
-        raise Trouble(f"{results / store.PEOPLE} is damaged; delete it and "
-                      "give --roster again") from None
-
-
-def roles(old: Sequence[Kept], name: str) -> Dict[str, str]:
-    """The columns that were chosen for an older kit's list."""
-    return {heading: role for one in old if one.roster.name == name
-            for heading, role in one.roster.chosen.items()}
-
-
-def without(old: Sequence[Kept], roster: Roster) -> List[Kept]:
-    """An older kit's lists without the one that has this file's name, unless
-    that has times in a column which the file lacks."""
-    headings = roster.headings()
-    lists = []
-    for one in old:
-        if one.roster.name not in (roster.name, roster.name + _EARLIER):
-            lists.append(one)
-        elif not set(one.time_headings) <= set(headings):
-            lists.append(dataclasses.replace(one, roster=dataclasses.replace(
-                one.roster, name=roster.name + _EARLIER)))
-    return lists
-
-
 def kept(roster: Roster) -> Kept:
     return Kept(dataclasses.replace(roster, people=list(filter(
         is_student, roster.people))),
         roster.sheet.comma if roster.sheet else ",",
         test_students=[person.number for person in roster.people
                        if not is_student(person)])
-
-
-def save(results: pathlib.Path, lists: Sequence[Kept]) -> None:
-    """Writes back what is left of an older kit's lists."""
-    old = [one for one in lists if one.roster.is_old]
-    if not old:
-        (results / store.PEOPLE).unlink(missing_ok=True)
-        return
-    *earlier, last = [{
-        "from": one.roster.name, "kind": one.roster.kind, "comma": one.comma,
-        "time_headings": list(one.time_headings), "chosen": one.roster.chosen,
-        "people": [{name: getattr(person, name) for name in _KEPT
-                    if getattr(person, name)} for person in one.roster.people]
-    } for one in old]
-    store.write_json(results / store.PEOPLE, {**last, "earlier": earlier})
 
 
 def comma(kept: Sequence[Kept]) -> str:
@@ -151,7 +98,7 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
         (usual, count), = collections.Counter(
             [one.until for one in roster.people] or [""]).most_common(1)
         # Moodle may list the assignment's own deadline for most students.
-        usual *= roster.kind == MOODLE and not roster.is_old and \
+        usual *= roster.kind == MOODLE and \
             count > max(1, len(roster.people) / 2)
         strangers = {one.student for one in found.strangers}
         for one in rows:
@@ -159,8 +106,7 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
                 listed.add(one.student)
             if one.student in found.people:
                 _identify(one, found.people[one.student], roster, is_first)
-                warnings += _take_times(one, found.people[one.student], roster,
-                                        usual)
+                _take_times(one, found.people[one.student], roster, usual)
                 matched.append((one, found.people[one.student], roster))
     warnings += _mixed_up(rows, matched)
     _flag_test_students(rows, {number for each in kept
@@ -287,10 +233,8 @@ def _identify(one: Graded, person: Person, roster: Roster, is_first: bool
 
 
 def _take_times(one: Graded, person: Person, roster: Roster, deadline: str
-                ) -> List[str]:
-    """Lists that disagree are an error. If an older kit stored one of them,
-    the later list wins, as it did then. Trouble."""
-    warnings = []
+                ) -> None:
+    """Trouble if lists disagree."""
     meta = one.meta
     if person.status and person.when:
         meta["moodle_status"] = person.status
@@ -307,17 +251,12 @@ def _take_times(one: Graded, person: Person, roster: Roster, deadline: str
         if name == "until" and time and time == deadline:
             meta.setdefault(name, time)
         elif time:
-            meta["has_old_times"] = meta.get("has_old_times") or roster.is_old
             if source and time[:16] != meta[name][:16]:  # to the minute
-                text = (f"{label(one)}: the {what} is {meta[name]} in "
-                        f"{source} but {time} in {roster.name}")
-                if not meta["has_old_times"]:
-                    raise Trouble(f"{text}; {CONFLICT}")
-                warnings.append(notice(
-                    "second-used", "{}; the second was used", text))
+                raise Trouble(
+                    f"{label(one)}: the {what} is {meta[name]} in {source} "
+                    f"but {time} in {roster.name}; {CONFLICT}")
             meta.update({name: time, f"{name}_from": roster.name,
                          f"{name}_kind": roster.kind})
-    return warnings
 
 
 def _new_row(results: pathlib.Path, person: Person, roster: Roster,

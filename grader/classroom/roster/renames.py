@@ -5,7 +5,7 @@ a platform gives decide whom a later download's entry belongs to.
 
     known = KnownStudents(results)
     entries = known.as_stored(entries)
-    known.split        the directories that older kits made for former names
+    known.split        the directories that belong to former names
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ def _students_of(name: str, facts: Facts) -> Iterator[_Student]:
         if platform == CANVAS and facts.get("serial"):
             keys.append(("anonymous file" if number.startswith(_ANONYMOUS)
                          else "file", str(facts["serial"])))
-        if platform and number:  # Kits up to 1.14 misread some of these names.
+        if platform and number:  # The stored id may be misread.
             keys.append(("file names", str(facts.get("submission"))))
         elif number:
             keys.append(("upload", f"{number} {facts.get('submission')}"))
@@ -58,7 +58,7 @@ def _students_of(name: str, facts: Facts) -> Iterator[_Student]:
 
 
 def _in_brightspace(file_name: str) -> List[Key]:
-    """Kits up to 1.14 took each of Brightspace's names for a student's own."""
+    """The id of a result that was stored under Brightspace's whole name."""
     user = brightspace_names.user_of(file_name)
     return [(f"{BRIGHTSPACE} id", id_key(user))] if user else []
 

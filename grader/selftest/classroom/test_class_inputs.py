@@ -5,7 +5,6 @@ import re
 import shutil
 
 from class_results import OWN_CODE, Results, one_lab, one_test
-from classroom import options
 from classroom.results import store
 
 SLOW = 3
@@ -43,12 +42,6 @@ class Inputs(Results):
         self.report("--reviewed", code, status=0)
         self.report(status=0)
         return code
-
-    def test_new_options_keep_the_abbreviations_of_older_ones(self):
-        given = options.parser().parse_args(
-            "--b old --en cp1252 --ste --stu ann".split())
-        self.assertEqual((given.beside.name, given.encoding),
-                         ("old", "cp1252"))
 
     def test_every_kind_of_conflict_names_both_files(self):
         self.write("late.json", LATE)
@@ -117,6 +110,26 @@ class Inputs(Results):
         self.give("--manual", "q.csv", "id,Q (9)\nann,2\nbob,3\n")
         self.report("--withdraw", "r.csv", status=0)
         self.assertEqual(self.grades(), [7, 8])
+
+    def test_an_older_kits_lists_are_converted_once_with_their_times(self):
+        self.write("late.json", LATE)
+        self.write("people.json", {
+            "from": "sheet.csv", "kind": "moodle", "people": [
+                {"name": "ann", "number": "7", "ids": ["a@x.edu"],
+                 "when": "2026-10-04T10:00:00", "until": "2026-10-03"},
+                {"name": "bob", "number": "8", "when": "2026-10-01T10:00:00"}],
+            "earlier": [
+                {"from": "export.csv", "kind": "canvas", "people": [
+                    {"name": name, "number": str(at), "ids": [name]}
+                    for at, name in enumerate(("ann", "bob"), 1)]},
+                {"from": "r.xlsx", "kind": "roster", "comma": ";",
+                 "chosen": {"Date": "submitted"}, "people": [
+                     {"name": "bob", "when": "2026-10-09T10:00:00"}]}]})
+        self.report()
+        self.assertEqual({name: mark.days_late for name, mark
+                          in self.marks().items()}, {"ann": 1, "bob": 0})
+        self.assertFalse((self.folder / "people.json").exists())
+        self.assertTrue(any(self.folder.glob("inputs/*/people.json")))
 
     def test_a_late_file_without_a_deadline_keeps_the_courses_policy(self):
         os.environ["CONCLAVE_COURSE"] = str(self.write(

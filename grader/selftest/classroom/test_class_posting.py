@@ -451,12 +451,13 @@ class Intake(Results):
             self.assertEqual(os.fstat(file.fileno()).st_nlink, 1)
         self.assertEqual((second / "ada/rpc.c").read_text(), "int b;")
 
-    def test_an_option_without_effect_gets_a_warning(self):
+    def test_an_option_without_effect_is_refused(self):
         missing = self.folder / "missing"
         for words in (("--term", missing, "--late", "x"), ("--drop", 1),
                       (missing, "--part", "1/2", "--canvas", "x"),
                       ("--report", missing, "--fresh")):
             self.assertRegex(self.command(*words, status=2),
-                             "warning: .* has no effect")
+                             "grade-class: .* has no effect")
         self.put("ada", [], refused="no C file")
-        self.assertIn("--fresh has no effect", self.report("--fresh"))
+        self.assertIn("--fresh has no effect",
+                      self.report("--fresh", status=2))

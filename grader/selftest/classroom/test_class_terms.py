@@ -52,7 +52,7 @@ class Terms(InstantClass):
             "too late for a team", "absent partners", "withheld comments",
             "shared undeclared points", "safety deductions", "released steps",
             "selected attempts", "partners by override"})
-        with self.subTest("the tables of kit 1.19"):
+        with self.subTest("the tables of kit 1.22"):
             self.older_tables.compare()
 
 

@@ -1,4 +1,4 @@
-"""Compares the columns and ids of a generated term's tables with kit 1.19's.
+"""Compares the columns and ids of a generated term's tables with kit 1.22's.
 
 Scripts join these tables with the registrar's, so neither may change. Each
 term is copied, and one process of that kit writes all the tables again.
@@ -83,7 +83,7 @@ class OlderTables:
         self.tables.append(take_tables(copy))
 
     def compare(self):
-        kit = released_tree(WITH_COURSE_FILES["1.19"])
+        kit = released_tree(WITH_COURSE_FILES["1.22"])
         done = subprocess.run(
             [sys.executable, "-c", OLD_KIT], input=json.dumps(self.jobs),
             env={"PYTHONPATH": str(kit / "grader"), "PATH": os.defpath},
