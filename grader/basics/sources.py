@@ -1,7 +1,7 @@
 """Which files of a lab are its sources, and whether the lab is started.
 
 A lab is started if a C file that would be compiled is not as it was handed
-out. Editors' hidden files, line ends and encodings make no difference.
+out. Editors' hidden files, line ends and byte order marks make no difference.
 """
 
 from __future__ import annotations
@@ -92,22 +92,13 @@ def record_line(name: str, content: bytes) -> str:
 
 
 def normalized(content: bytes) -> bytes:
-    """A file in UTF-8, with Unix line ends and without a byte order mark."""
+    """A file with Unix line ends and without a byte order mark."""
     text = as_text(content)[0].replace(b"\r\n", b"\n")
     return text.removeprefix(codecs.BOM_UTF8)
 
 
 def as_text(content: bytes) -> Tuple[bytes, str]:
     """A source as compilers read it, and how it was saved if that differs."""
-    wide, head = "", content[:200]
-    if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        wide = "utf-16"
-    elif len(head) > 1 and any(head):  # without a mark: every other byte is 0
-        wide = "utf-16-le" if not any(head[1::2]) else \
-            "utf-16-be" if not any(head[::2]) else ""
-    if wide:
-        return (content.decode(wide, "replace").encode("utf-8", "replace"),
-                "as UTF-16, and converted to UTF-8")
     if b"\r" in content and b"\n" not in content:
         return (content.replace(b"\r", b"\n"),
                 "with CR line endings, which were converted")
@@ -117,12 +108,14 @@ def as_text(content: bytes) -> Tuple[bytes, str]:
     return content, ""
 
 
+def is_wide(content: bytes) -> bool:
+    """Whether a source starts like UTF-16, which no compiler reads."""
+    return b"\0" in content[:4]
+
+
 def decoded(name: str) -> str:
-    """A name whose bytes are no UTF-8, as Latin-1 reads them."""
-    try:
-        return name.encode("utf-8", "surrogateescape").decode("utf-8")
-    except UnicodeDecodeError:
-        return name.encode("utf-8", "surrogateescape").decode("latin-1")
+    """A file's name, with U+FFFD for each byte that is not UTF-8."""
+    return name.encode("utf-8", "surrogateescape").decode("utf-8", "replace")
 
 
 @functools.lru_cache(maxsize=4096)
@@ -174,6 +167,6 @@ def read_regular(path: pathlib.Path) -> Optional[bytes]:
 def text_or_empty(path: pathlib.Path) -> str:
     """Returns "" for a file that is missing or unreadable."""
     try:
-        return path.read_text(encoding="utf-8", errors="replace")
+        return path.read_text(encoding="utf-8-sig", errors="replace")
     except OSError:
         return ""

@@ -13,7 +13,7 @@ import functools
 import pathlib
 from typing import Iterable, Mapping
 
-from . import lab_names
+from . import lab_names, text
 
 # No test has a hyphen in its name, and every label starts with a digit.
 NAME = r"[a-z][a-z0-9]*(?:-[a-z0-9]+)+"
@@ -22,12 +22,21 @@ LABS = pathlib.Path(__file__).resolve().parents[2] / "labs"
 _folders_in = functools.lru_cache(lab_names.folders_in)
 
 
+def table_text(directory: pathlib.Path) -> str:
+    """A lab's tasks.ini; "" if it has none. Raises NotText."""
+    path = directory / "tasks.ini"
+    try:
+        return "\n".join(text.decode(path.read_bytes(), path).splitlines())
+    except (FileNotFoundError, NotADirectoryError):
+        return ""
+
+
 def table(directory: pathlib.Path) -> Mapping[str, Mapping[str, str]]:
     """Returns the sections of a lab's tasks.ini, by their labels."""
     parser = configparser.ConfigParser(interpolation=None)
     try:
-        parser.read(directory / "tasks.ini", encoding="utf-8")
-    except (configparser.Error, UnicodeError):
+        parser.read_string(table_text(directory))
+    except (configparser.Error, text.NotText):
         return {}  # conclave/course/tasks.py reports it.
     return {label: parser[label] for label in parser.sections()}
 

@@ -355,6 +355,8 @@ int lin_read(struct lin *lin, enum lin_format format, const char *text,
     const char *end = text + len_bytes;
     int status = 0;
 
+    if (len_bytes >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0)
+        text += 3; /* a byte order mark */
     while (text < end && status == 0) {
         const char *newline = memchr(text, '\n', (size_t)(end - text));
         size_t len = (size_t)((newline == NULL ? end : newline) - text);

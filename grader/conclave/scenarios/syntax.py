@@ -8,6 +8,8 @@ import re
 import shlex
 from typing import Any, Dict, Iterable, List, Optional, Tuple
 
+from basics.text import NotText, decode
+
 from ..common.controls import escaped
 from ..common.failure import GraderError
 from ..common.layout import DEFAULTS
@@ -25,6 +27,7 @@ MAX_MS = 1000
 MAX_ENTRIES = 30  # of an initial log
 MAX_WRITE_BYTES = 10_000
 MAX_NUMBER = 1_000_000
+_TOO_LARGE = f"a scenario may have at most {MAX_BYTES >> 10} KiB"
 DEFAULT_LAB = "replication"
 _RAFT_ROLES = ("leader", "candidate", "follower")
 _RAFT_FACTS = ("term", "vote", "votes", "commit", "snapshot", "log", "last")
@@ -88,20 +91,21 @@ def read(path: pathlib.Path) -> str:
     """Reads no more of a file than it takes to find it too large."""
     try:
         with path.open("rb") as file:
-            data = file.read(4 * MAX_BYTES)
+            data = file.read(MAX_BYTES + 1)
+        if len(data) > MAX_BYTES:
+            raise BadScenario(_TOO_LARGE, file=str(path))
+        return decode(data, path)
     except OSError as error:
         raise BadScenario(str(error.strerror), file=str(path)) from None
-    is_wide = data[:2] in (b"\xff\xfe", b"\xfe\xff")
-    return data.decode("utf-16" if is_wide else "utf-8", errors="replace")
+    except NotText as error:
+        raise BadScenario(str(error)) from None
 
 
 def parse(text: str, lab: str = DEFAULT_LAB, file: str = "") -> Scenario:
     """Raises BadScenario. `lab` applies unless the text names one."""
     if len(text.encode(errors="replace")) > MAX_BYTES:
-        raise BadScenario("a scenario may have at most "
-                          f"{MAX_BYTES >> 10} KiB", file=file)
-    parser = _Parser(Scenario(
-        lab, re.split(r"\r\n|\r|\n", text.lstrip("\ufeff"))))
+        raise BadScenario(_TOO_LARGE, file=file)
+    parser = _Parser(Scenario(lab, re.split(r"\r\n|\r|\n", text)))
     for number, line in enumerate(parser.scenario.lines, 1):
         try:
             parser.add(number, escaped(line.strip()))

@@ -108,6 +108,11 @@ class Words(unittest.TestCase):
                 self.assertIn(":3: ", printed)
                 self.assertIn(words, printed)
 
+    def test_a_byte_order_mark_is_skipped(self):
+        for start in "\ufeff", "\ufeff# a comment\n":
+            status, printed = check_text(f"{start}1 100 200 GET x => 1\n")
+            self.assertEqual(status, 1, printed)
+
     def test_wrong_usage_is_no_verdict(self):
         self.assertEqual(check()[0], 3)
         self.assertEqual(check("--format", "toml", "x")[0], 3)

@@ -54,16 +54,23 @@ class Taken(unittest.TestCase):
             "1-rpc/link.c was left out because it is a symbolic link. "
             "Replace the link with the file."]))
 
-    def test_bytes_that_are_no_text_are_read_as_latin_1(self):
+    def test_a_name_need_not_be_utf_8(self):
         files, notes = self.take({"h\udce9lper.c": "x"})
-        self.assertEqual((list(files), notes), (["helper.c"], [
-            "1-rpc/h\xe9lper.c was taken as helper.c."]))
+        self.assertEqual((list(files), notes), (["hufffdlper.c"], [
+            "1-rpc/h\ufffdlper.c was taken as hufffdlper.c."]))
 
-    def test_what_was_saved_as_utf_16_is_read(self):
+    def test_a_latin_1_comment_stays_as_it_is(self):
+        (self.folder / "link.c").write_bytes(b"int x; /* \xe9 */")
+        taken = stage_files.take(self.folder, "1-rpc", {})
+        self.assertEqual((taken.files, taken.notes),
+                         ({"link.c": b"int x; /* \xe9 */"}, []))
+
+    def test_a_file_in_utf_16_is_left_out(self):
         for kind in ("utf-16", "utf-16-le", "utf-16-be"):
             (self.folder / "link.c").write_bytes("int é;\r\n".encode(kind))
-            self.assertEqual(self.take({}), ({"link.c": "int é;\r\n"}, [
-                "1-rpc/link.c was saved as UTF-16, and converted to UTF-8."]))
+            self.assertEqual(self.take({}), ({}, [
+                "1-rpc/link.c was left out because it is not UTF-8 text. "
+                "Save it as UTF-8."]))
 
     def test_what_a_crash_has_filled_with_zeros_is_told(self):
         (self.folder / "link.c").write_bytes(b"int x;\nint " + bytes(99))

@@ -54,8 +54,12 @@ class Syntax(unittest.TestCase):
                 other = "".join(rng.choice(spellings.get(
                     one, [one.upper(), one.lower()])) for one in text)
                 path.write_bytes(other.encode(
-                    rng.choice(["utf-8", "utf-8-sig", "utf-16"])))
+                    rng.choice(["utf-8", "utf-8-sig"])))
                 self.assertEqual(meaning(syntax.read(path)), meaning(text))
+            path.write_text(TEXTS[0], "utf-16")
+            with self.assertRaisesRegex(
+                    BadScenario, "test.scenario is not UTF-8 text; save it"):
+                syntax.read(path)
 
     def test_mistakes_are_explained(self):
         assert_transcript(self, "mistakes", "".join(
