@@ -23,21 +23,17 @@ class Edges(unittest.TestCase):
         return subprocess.run([sim, command, code, "plan=store", *words],
                               stdout=subprocess.PIPE, text=True).stdout
 
-    def test_older_kits_keep_their_clusters_and_clients(self):
-        for edges, sizes in (0, "35"), (1, "12345"):
-            text = self.simulate("explore", "nodes=0", "seeds=64", "show=1",
-                                 f"edges={edges}")
-            self.assertEqual(set(re.findall(r" nodes=(\d)", text)), set(sizes))
-            self.assertEqual(" readers " in text, bool(edges))
-            stops = re.findall(r"^(\d+) clients 0 ", text, re.MULTILINE)
-            self.assertEqual(set(stops) != {"6000000"}, bool(edges))
+    def test_clusters_have_every_size_and_clients_idle_and_read(self):
+        text = self.simulate("explore", "nodes=0", "seeds=64", "show=1")
+        self.assertEqual(set(re.findall(r" nodes=(\d)", text)), set("12345"))
+        self.assertIn(" readers ", text)
+        stops = re.findall(r"^(\d+) clients 0 ", text, re.MULTILINE)
+        self.assertNotEqual(set(stops), {"6000000"})
 
     def test_clocks_pass_the_moments_that_the_reports_name(self):
         words = "explore", "seeds=12", "show=1"
-        self.assertNotIn("uptime", self.simulate(*words))
         told = set()
-        for order in re.findall(r"^0 (uptime .*)",
-                                self.simulate(*words, "wraps=1"), re.M):
+        for order in re.findall(r"^0 (uptime .*)", self.simulate(*words), re.M):
             gap, moment = sim_words.words(order).split(" s short of ")
             self.assertLess(float(gap.split()[-1]), 6)
             told.add(f"starts 0.000 s short of {moment}")

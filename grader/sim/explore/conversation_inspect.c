@@ -241,7 +241,6 @@ static void copy_new(struct copy *copy, struct conversation *c,
     copy->c = c;
     copy->when = when;
     copy->world = powercut_world(c->run, c->run->trial->seed, &watch);
-    world_set_slack(copy->world, world_slack_us(c->world));
 }
 
 /* Runs the copy until a flag is set. Returns that flag. */

@@ -6,10 +6,7 @@
  *     idling    no client sends anything for a while, and the faults continue
  *     restarts  nodes restart on slow disks, while the clients only read
  *     names     a crash keeps any subset of the unsynced changes of file names
- *
- * Kit 1.5 added them. They have their own stream of random numbers, so with
- * edges=0 (explore.h) a seed has the schedule that it had in earlier kits.
- * Kit 1.8 added clocks that wrap, which wraps=1 turns on.
+ *     uptimes   clocks pass 2^31 or 2^32 during the faults
  */
 #ifndef CONCLAVE_SIM_EDGES_H
 #define CONCLAVE_SIM_EDGES_H

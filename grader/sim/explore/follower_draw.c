@@ -406,9 +406,8 @@ static const struct {
 void follower_draw(struct schedule *schedule, const struct trial *trial)
 {
     enum trial_kind kind = trial->kind;
-    /* Since kit 1.5, every fourth conversation of lab 3 has snapshots. */
-    bool sends_snapshots = kind != TRIAL_FOLLOWER ||
-                           (trial->has_edges && trial->seed % 4 == 0);
+    /* Every fourth conversation of lab 3 has snapshots. */
+    bool sends_snapshots = kind != TRIAL_FOLLOWER || trial->seed % 4 == 0;
     struct cluster *a = alloc_new(sizeof(*a));
     struct script *s = &a->script;
     uint32_t weights[ACTION_COUNT];

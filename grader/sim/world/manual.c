@@ -14,7 +14,7 @@
 #define MAX_SETTLE_US     2000000
 #define MAX_SETTLE_EVENTS 20000
 
-/* The slack that the timers of a move can have accumulated (world_set_slack). */
+/* The slack that the timers of a move can have accumulated (WORLD_SLACK_US). */
 #define MAX_SLACKS 250
 
 static bool is_message(const struct event *event)
@@ -159,7 +159,7 @@ static void advance(struct world *world, int id, uint64_t duration_us)
 /* Timers ring late, but a move of 100 ms must still cover two sleeps of 50 ms. */
 static void ring_late_timers(struct world *world, int id)
 {
-    uint64_t left_us = (uint64_t)MAX_SLACKS * world->slack_us;
+    uint64_t left_us = (uint64_t)MAX_SLACKS * WORLD_SLACK_US;
     uint64_t step_us;
 
     while ((step_us = until_alarm_us(world, id)) <= left_us) {

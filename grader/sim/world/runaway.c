@@ -103,13 +103,13 @@ void runaway_watch_snapshots(struct host *host)
 void runaway_begin(struct host *host)
 {
     uint64_t gap_us = host->world->now_us - host->woken_us;
-    uint64_t turn_us = host->world->slack_us > 0 ? 2 * WORLD_SPIN_US : 0;
 
     upcall.lines = upcall.writes = 0;
     upcall.allocations = 0;
     upcall.first_bytes = heap_bytes(host);
     host->woken_us = host->world->now_us;
-    if (gap_us > turn_us || host->ops == NULL || host->missed_ticks > 0) {
+    if (gap_us > 2 * WORLD_SPIN_US || host->ops == NULL ||
+        host->missed_ticks > 0) {
         host->wakeups = 1;
         host->reapplies = 0;
     } else {
