@@ -51,24 +51,15 @@ async def lanes_are_kept(c):
     await says(c, 3, b"3", "GET", key_in(3))
 
 
-@test("Lanes wait for every group", points=1, groups=ONES, config=HELD,
+@test("Lanes need no other group", points=1, groups=ONES, config=HELD,
       start=False)
-async def lanes_wait(c):
-    """A group that has never replied might be of an older kit."""
+async def lanes_at_once(c):
+    """Group 3 never starts."""
     words = "TXN", "PREPARE", 3, 1, 7, 3, "LANE", 0, "GET", key_in(3)
     for node in (1, 2):
         await c.start(node)
-    await c.sleep(5000)
-    reply = await ask(c, 1, *words)
-    c.check(word_of(reply) == "TRYAGAIN", expected="TRYAGAIN",
-            observed=repr(reply))
     await becomes(c, transacting(c, 1, *increments([key_in(4), key_in(5)])),
                   [1, 1])
-    await c.start(3)
-    await c.sleep(2000)
-    await c.kill(3)
-    await c.restart(1)      # node 2 tells it what both had found out
-    await c.sleep(2000)
     await says(c, 1, [None], *words)
     for wrong in ((4096, "GET", "k"), ("x", "GET", "k"), (0,), ()):
         reply = await ask(c, 1, *words[:7], *wrong)
@@ -223,7 +214,7 @@ async def stuck_waiters(c):
 
 class Progress(unittest.TestCase):
     def test_scenarios_hold_in_the_simulator(self):
-        for scenario in (lanes_are_kept, lanes_wait, blocks_briefly, forwarded,
+        for scenario in (lanes_are_kept, lanes_at_once, blocks_briefly, forwarded,
                          claims_grow, crowd, replaced_leader, resolved_once,
                          stuck_waiters):
             with self.subTest(scenario.__name__):

@@ -1,11 +1,11 @@
-"""A replica group changes its rules only when all of its nodes can
-(handout/apps/sharding/shard_upgrade.h)."""
+"""Nodes of kit 1.22 share a replica group with today's, and a stored log keeps
+its rules (handout/apps/sharding/shard_upgrade.h)."""
 
 import pathlib
 import tempfile
 import unittest
 
-from previous_kit import previous_node
+from previous_kit import released_node
 from relayed_nodes import assert_recovers_from_silence
 from sim_world import real_node
 from store_client import wait_until
@@ -20,7 +20,7 @@ OVERDRAFT = b"exists", b"a", b"b"
 
 class Upgrades(unittest.TestCase):
     def setUp(self):
-        self.old = previous_node("transactions")
+        self.old = released_node("1.22", "transactions")
         self.new = real_node("transactions")
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
@@ -31,7 +31,8 @@ class Upgrades(unittest.TestCase):
 
     def test_an_old_log_keeps_its_refusals(self):
         keys = [b"{a}%03d" % n for n in range(100)]
-        with Nodes(self.old, self.where, 1) as nodes:
+        first_rules = released_node("1.5", "transactions")
+        with Nodes(first_rules, self.where, 1) as nodes:
             nodes.start()
             replies = pipeline(nodes.connection(1), [
                 (b"set", key, letter * 10_000)
@@ -45,26 +46,17 @@ class Upgrades(unittest.TestCase):
                     nodes.ask(1, b"set", keys[0], b"z" * 10_000), OK)
                 state = stable(nodes.read(keys))
 
-    def check_waits_for_node_3(self, nodes, *more):
-        self.assertEqual(nodes.ask(1, b"set", b"a", bytes(310_000)), OK)
-        for words in (b"copy", b"a", b"b"), *more:
-            self.assertIn(b"runs kit 1.6", nodes.ask(1, *words)[1])
-
-    def test_a_leader_waits_for_an_old_node_even_if_it_is_down(self):
-        with Nodes(self.new, self.where, 1, 3) as nodes:
-            nodes.binaries[3] = self.old
-            nodes.start(1, 2)
-            self.check_waits_for_node_3(nodes)
-            self.assertEqual(nodes.ask(1, *OVERDRAFT), (":", 1))  # as in 1.5
-            nodes.start(3)
-            nodes.stop(2)   # now every entry needs the old node
-            self.check_waits_for_node_3(nodes, OVERDRAFT)
-            self.assertEqual(nodes.exits(), [])
-            nodes.start(2)
-            nodes.restart(3, self.new)
-            wait_until(lambda: nodes.ask(1, *OVERDRAFT) == (":", 1),
-                       "the group is upgraded")
-            self.assertEqual(nodes.ask(1, b"snapshot"), OK)
-            nodes.stop()
-            nodes.start(1, 2)
-            self.assertEqual(nodes.ask(1, b"copy", b"a", b"b"), (":", 1))
+    def test_either_kits_leader_upgrades_a_mixed_group(self):
+        for name, leader, follower in (("old", self.old, self.new),
+                                       ("new", self.new, self.old)):
+            with self.subTest(name), \
+                    Nodes(follower, self.where / name, 1, 3) as nodes:
+                nodes.binaries[1] = leader
+                nodes.start()
+                self.assertEqual(nodes.ask(1, b"set", b"a", bytes(310_000)),
+                                 OK)
+                wait_until(
+                    lambda: nodes.ask(1, b"copy", b"a", b"b") == (":", 1),
+                    "the group is upgraded")
+                self.assertEqual(nodes.ask(1, *OVERDRAFT), (":", 2))
+                self.assertEqual(nodes.exits(), [])

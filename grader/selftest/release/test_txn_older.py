@@ -50,12 +50,6 @@ async def all_older(c):
     await contend_without_lanes(c)
 
 
-@test("One older lab", points=1, groups=FIVE, config=CONFIG, guests=[3])
-async def one_older(c):
-    """It keeps the whole cluster from using lanes."""
-    await contend_without_lanes(c)
-
-
 @test("No older lab", points=1, groups=FIVE, config=CONFIG)
 async def none_older(c):
     """The control: lanes are used."""
@@ -76,7 +70,7 @@ class OlderLabs(unittest.TestCase):
                 "void await_txn_group(void) { __builtin_trap(); }\n")
             make("node-transactions.so", f"STAGES={work}/stages",
                  f"OUT={work}/out")
-            for scenario in (all_older, one_older, none_older):
+            for scenario in (all_older, none_older):
                 result = trial.run_sim(trial.Trial(
                     spec=scenario.conclave_test, name=scenario.__name__,
                     stack=results.OWN, binary=today, proxy=sim, seed=1,

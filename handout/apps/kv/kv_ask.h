@@ -29,9 +29,6 @@
 /* Like PROPOSED_BUSY, but because the request may not be retried any longer. */
 #define PROPOSED_CONTENDED ((enum proposed)100)
 
-/* Nothing was done, because a node of the group may run an older kit. */
-#define PROPOSED_NEEDS_UPGRADE ((enum proposed)101)
-
 /* A replica group has not answered in time. Nothing was done; or that is unknown. */
 #define PROPOSED_GROUP_DOWN ((enum proposed)102)
 #define PROPOSED_GROUP_LOST ((enum proposed)103)
@@ -117,9 +114,6 @@ struct kv_below {
     /* Adds a command that makes the next `count` ones succeed or fail together.
      * NULL: they always do. */
     void (*add_guard)(struct kv_ask *ask, struct kv_list *list, int count);
-
-    /* With shards: a node that keeps its group from upgrading, or NO_NODE. */
-    int (*find_old_node)(void);
 
     /* With shards: the group that last made a request miss its deadline. */
     int silent_group;

@@ -35,20 +35,6 @@ void kv_reply_wrong(const struct kv_ask *ask, struct buf *out)
     resp_error(out, ask->wrong, word);
 }
 
-/* Writes an error that an unfinished upgrade may have caused. */
-static void put_shard_error(struct buf *out, const char *error)
-{
-    int old = kv_below.find_old_node ? kv_below.find_old_node() : NO_NODE;
-
-    if (old == NO_NODE)
-        resp_error(out, "%s; nothing was done", error);
-    else
-        resp_error(out,
-                   "%s; nothing was done. Stricter limits apply until node %d "
-                   "is up and runs kit 1.6 or later",
-                   error, old);
-}
-
 static const char *silence_cause(void)
 {
     const struct config *all = node_directory();
@@ -87,8 +73,6 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
                    "BUSY write_rate allows %u writes per second, and this one "
                    "would wait for over a second; nothing was done, try again",
                    node_config()->write_rate);
-    } else if (proposed == PROPOSED_NEEDS_UPGRADE) {
-        put_shard_error(out, "CROSSSLOT the keys are in different shards");
     } else if (proposed == PROPOSED_GROUP_DOWN) {
         resp_error(out, "CLUSTERDOWN replica group %d %s; nothing was done",
                    kv_below.silent_group, silence_cause());
@@ -112,7 +96,7 @@ bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
         kv_below.put_elsewhere(ask, out);
         return true;
     case KV_SHARD_FULL:
-        put_shard_error(out, "OOM the key's shard is full");
+        resp_error(out, "OOM the key's shard is full; nothing was done");
         return true;
     case KV_NOT_A_NUMBER:
         resp_error(out, "ERR value is not an integer or out of range");

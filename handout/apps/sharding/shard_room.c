@@ -5,7 +5,7 @@
  * limit applies when values are written. No decision walks the shard's keys.
  *
  * An upgraded group (shard_upgrade.h) charges a write for its growth. Before the
- * upgrade, a group must decide exactly as older kits do: it charges a write's whole
+ * upgrade, a group must decide exactly as its stored log did: it charges a write's whole
  * encoding to an estimate, and replaces the estimate by the size when that fails.
  */
 #include "shard_growth.h"

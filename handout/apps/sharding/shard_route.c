@@ -253,9 +253,7 @@ enum proposed await_own_shards(const struct kv_command commands[],
             (void)kv_check_limits(commands, count, &len);
         await_shard_upgrade(len);
         if (needs_upgrade && !shard_is_upgraded())
-            return raft.role == LEADER && kv_below.find_old_node() != NO_NODE
-                       ? PROPOSED_NEEDS_UPGRADE
-                       : PROPOSED_NOT_LEADER;
+            return PROPOSED_NOT_LEADER;
     }
     return await_shard_kv(commands, count, answers);
 }

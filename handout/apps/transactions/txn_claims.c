@@ -96,7 +96,7 @@ struct txn_request txn_claim_request(const struct txn_entry *step)
     if (stamp_compare(claim->stamp, step->stamp) != 0) {
         claim->stamp = step->stamp;
         claim->renewed_us = node_now_us();
-        claim->uses_lane = txn_lanes_are_enabled();
+        claim->uses_lane = txn_uses_lanes();
         claim->is_ascending = true;
         claim->may_commit = false;
     } else if (step->shard < claim->shard) {

@@ -14,7 +14,6 @@
 #include "raft.h"
 #include "shard.h"
 #include "shard_deadline.h"
-#include "shard_upgrade.h"
 #include "sharding_app.h"
 #include "txn_app.h"
 #include "txn_claims.h"
@@ -244,8 +243,7 @@ static bool is_valid_entry(struct bytes entry)
     if (!get_txn_request(entry, &request))
         return shard_entry_is_valid(entry);
     return txn_step_is_valid(&request.step) &&
-           (!request.is_overdraft || !shard_has_old_node()) &&
-           (request.lane == NO_LANE || txn_lanes_are_enabled());
+           (request.lane == NO_LANE || txn_uses_lanes());
 }
 
 void txn_front_start(void)

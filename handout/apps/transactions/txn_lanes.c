@@ -2,7 +2,6 @@
  * txn_lanes.c - see txn_lanes.h.
  *
  *     A shard's table: (lane u16 | counter u64 | writer u64) ..., by lane
- *     Lanes request: empty          reply: enabled u8
  *
  * A full table has 73,728 bytes, which fit into a frame next to a full shard.
  */
@@ -10,16 +9,11 @@
 
 #include <stdlib.h>
 
-#include "app.h"
-#include "co.h"
-#include "conclave_addresses.h"
 #include "retry.h"
 #include "sharding_app.h"
 #include "txn_room.h"
 
-#define METHOD_LANES       98
-#define PROBE_MS           1000 /* the timeout of one call */
-#define FIRST_PROBE_GAP_MS 10   /* doubles after each call, up to PROBE_MS */
+#define METHOD_LANES 98
 
 /* ---- The replicated table ------------------------------------------------ */
 
@@ -29,14 +23,10 @@ static struct stamp *voted[SHARDS][MAX_NODES];
 /* The ID of the Prepare that is being applied, if it is a first one. */
 static struct stamp first_prepare;
 
-static bool supports[MAX_NODES]; /* by node id: it has served Lanes */
-static bool is_enabled;          /* never reset */
-
 static struct stamp *highest_voted(int shard, int lane)
 {
     struct stamp **lanes = &voted[shard][lane / LANES_PER_NODE];
 
-    is_enabled = txn_uses_lanes(); /* some node has enabled them */
     if (!*lanes && !(*lanes = calloc(LANES_PER_NODE, sizeof **lanes)))
         node_fatal("out of memory for the lanes of shard %d", shard);
     return &(*lanes)[lane % LANES_PER_NODE];
@@ -133,58 +123,15 @@ __attribute__((weak)) bool txn_uses_lanes(void)
     return false;
 }
 
-/* A node that has never been reached might be old, and would exit at a lane. */
-bool txn_lanes_are_enabled(void)
-{
-    const struct config *all = node_directory();
-
-    for (int i = 0; i < all->node_count && !is_enabled; i++)
-        if (!supports[all->nodes[i].id] && !conclave_is_vacant(&all->nodes[i]))
-            return false;
-    is_enabled = true;
-    return true;
-}
-
-/* Asks one peer until it supports lanes, or until they are enabled. */
-static void probe(void *arg)
-{
-    struct rpc_call call = {.peer = (int)(intptr_t)arg,
-                            .method = METHOD_LANES,
-                            .timeout_ms = PROBE_MS};
-    uint32_t gap_ms = FIRST_PROBE_GAP_MS;
-    struct buf reply = {0};
-
-    await_app_begun();
-    while (await_sleep(gap_ms) == OK && !txn_lanes_are_enabled()) {
-        buf_clear(&reply);
-        int outcome = await_call(&call, &reply);
-        if (outcome == OK && reply.len == 1) {
-            supports[call.peer] = true;
-            is_enabled |= reply.data[0] == 1;
-            break;
-        }
-        gap_ms = 2 * gap_ms < PROBE_MS ? 2 * gap_ms : PROBE_MS;
-    }
-    buf_free(&reply);
-}
-
-static int await_serve_probe(void *arg, const struct rpc_request *request,
+static int await_serve_lanes(void *arg, const struct rpc_request *request,
                              struct buf *reply)
 {
-    put_u8(reply, txn_lanes_are_enabled());
+    put_u8(reply, 1);
     return OK;
 }
 
 void txn_lanes_start(void)
 {
-    const struct config *all = node_directory();
-
-    supports[node_id()] = txn_uses_lanes();
-    if (!txn_uses_lanes())
-        return;
-    rpc_handle(METHOD_LANES, await_serve_probe, NULL);
-    for (int i = 0; i < all->node_count; i++)
-        if (all->nodes[i].id != node_id())
-            co_spawn("ask a peer about lanes", probe,
-                     (void *)(intptr_t)all->nodes[i].id);
+    if (txn_uses_lanes())
+        rpc_handle(METHOD_LANES, await_serve_lanes, NULL);
 }

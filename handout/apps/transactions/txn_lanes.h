@@ -17,20 +17,17 @@
  * The exceptions are a restart, which may reset the IDs, and more than
  * LANES_PER_NODE concurrent transactions at one node, which then share lanes.
  *
- * The method Lanes (98) has an empty request, and returns 1 if the receiver already uses
- * lanes. A node starts to use them when a peer returns 1, or when all nodes have answered.
+ * Prepares carry lanes if txn_uses_lanes() is true, which must be the same on all nodes.
+ * During a rolling upgrade, a node of the previous release first calls the method
+ * Lanes (98), with an empty request. The reply is one byte, 1.
  */
 #ifndef CONCLAVE_TXN_LANES_H
 #define CONCLAVE_TXN_LANES_H
 
 #include "txn_app.h"
 
-/* Starts to find out whether all nodes support lanes. */
+/* Called once, when the node starts. */
 void txn_lanes_start(void);
-
-/* Whether Prepares may carry lanes. Nodes of kits before 1.4 cannot read such an
- * entry, and their labs would vote differently on it. */
-bool txn_lanes_are_enabled(void);
 
 /* Takes this node's least used lane, and gives it back. */
 int txn_lane_acquire(void);

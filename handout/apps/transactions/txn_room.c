@@ -264,8 +264,6 @@ static enum proposed await_prepare(struct txn_request *request,
 
     if (!shard_is_upgraded())
         await_shard_upgrade(entry.len + needs_of(step).kept_bytes);
-    if (shard_has_old_node())
-        return await_shard_entry(entry, answer);
 
     struct needs needs = needs_of(step);
     if (txn_is_prepared(step) ||

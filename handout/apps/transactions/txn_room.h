@@ -8,9 +8,8 @@
  * its End: other Prepares, writes that need space, and a Freeze wait for it.
  *
  * Safety: a shard exceeds its limit only while it cannot move, and nothing else
- * grows meanwhile. The entry itself says that it is an overdraft, so the logs of
- * older kits are applied as before. Kits before 1.5 exit at such an entry, so a group
- * with a known older node gets none (shard_upgrade.h).
+ * grows meanwhile. The entry itself says that it is an overdraft, so a stored
+ * log without such entries is applied as before.
  *
  * Progress: the lock is taken with the shard's other locks, in the same order of
  * shards, and is resolved like them if the coordinator dies.

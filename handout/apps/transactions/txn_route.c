@@ -31,14 +31,14 @@ static int await_answer(int group, struct bytes request, struct buf *answer)
     return outcome;
 }
 
-/* A lab of an earlier kit may have a function of its own with this name. */
+/* A lab that was started without routing.c may have a function of its own with this name. */
 __attribute__((weak)) int await_txn_group(int group, struct bytes request,
                                           struct buf *answer)
 {
     return await_answer(group, request, answer);
 }
 
-/* For the labs of earlier kits, which have no routing.c. */
+/* For a lab that was started without routing.c. */
 __attribute__((weak)) int await_txn_route(int shard, struct bytes request,
                                           struct buf *answer)
 {

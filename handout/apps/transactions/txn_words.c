@@ -90,9 +90,8 @@ static bool read_lane(struct client_request *request, int *lane)
             request->reply,
             "ERR LANE takes a number from 0 to %d, and then the commands",
             MAX_LANES - 1);
-    else if (await_app_begun() != OK || !txn_lanes_are_enabled())
-        resp_error(request->reply,
-                   "TRYAGAIN not all nodes are known to support lanes");
+    else if (!txn_uses_lanes())
+        resp_error(request->reply, "ERR this lab does not use lanes");
     else
         *lane = (int)number;
     return *lane != NO_LANE;

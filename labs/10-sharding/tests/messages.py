@@ -100,6 +100,5 @@ PROPOSE = Message(96, "Propose", request=[("entry", "rest")],
                          ("answer", "rest")], in_words={"entry": step_in_words},
                   reply_text=reply_text_with(answer_text))
 
-KIT = Message(63, "Kit", request=[], reply=[("upgraded", "u32")])
 
-MESSAGES = (PROPOSE, KIT)
+MESSAGES = (PROPOSE,)

@@ -86,6 +86,5 @@ PROPOSE = Message(messages.PROPOSE, messages.PROPOSE.name,
 INQUIRE = Message(97, "Inquire",
                   request=[("counter", "u64"), ("writer", "u64"), ("forward", "u8")],
                   reply=[("claimed", "u8")])
-LANES = Message(98, "Lanes", request=[], reply=[("enabled", "u8")])
 
-MESSAGES = (PROPOSE, INQUIRE, LANES, messages.KIT)
+MESSAGES = (PROPOSE, INQUIRE)
