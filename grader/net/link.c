@@ -56,6 +56,15 @@ static struct draws draw(struct link *link)
     return d;
 }
 
+static bool is_withheld(const struct link_faults *faults, uint16_t method)
+{
+    for (int i = 0; i < LINK_MAX_WITHHELD; i++) {
+        if (method != 0 && faults->withheld[i] == method)
+            return true;
+    }
+    return false;
+}
+
 struct link_fate link_fate(struct link *link, struct link_order *order,
                            uint16_t method, uint64_t now_us)
 {
@@ -69,7 +78,7 @@ struct link_fate link_fate(struct link *link, struct link_order *order,
         fate.lost = faults->is_cut ? "cut" : "loss";
         return fate;
     }
-    if (faults->withheld > 0 && faults->withheld == method) {
+    if (is_withheld(faults, method)) {
         fate.lost = "withheld";
         return fate;
     }

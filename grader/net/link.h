@@ -34,6 +34,7 @@
 #define LINK_MAX_CHUNK_BYTES (1u << 20) /* largest piece that may be set */
 #define LINK_COPY_SPREAD_MS  10         /* least range of a copy's delay */
 #define LINK_MAX_PIECES      256        /* see link_piece */
+#define LINK_MAX_WITHHELD    8          /* methods that one link loses */
 #define LINK_MAX_ERROR       160        /* a sentence, with its NUL */
 
 /* What is wrong with a link; {0} is a perfect one. */
@@ -46,10 +47,11 @@ struct link_faults {
     uint32_t jitter_ms;  /* up to so much more */
     uint32_t tail_ms;    /* up to so much for those of tail */
     uint32_t reorder_ms; /* up to so much for those of reorder */
-    uint32_t withheld;   /* frames of this method are lost; 0: of none */
     uint32_t chunk;      /* bytes leave in pieces of 1 to so many; 0: whole */
     bool is_cut;         /* nothing gets through */
     bool is_clogged;     /* everything waits */
+    /* Frames of these methods are lost. Unused places hold 0. */
+    uint16_t withheld[LINK_MAX_WITHHELD];
 };
 
 /* What random streams are for, one each. */
@@ -111,7 +113,7 @@ size_t link_piece(struct link *link, size_t left_bytes);
  * Reads one setting, "key=value", into faults:
  *
  *     loss=P dup=P delay_ms=N jitter_ms=N tail=P,MS reorder=P,MS cut=0|1
- *     clog=0|1 chunk=N withheld=METHOD
+ *     clog=0|1 chunk=N withheld=METHOD,...
  *
  * False and a sentence in error if it is none; faults are then unchanged.
  */

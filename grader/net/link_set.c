@@ -18,6 +18,7 @@ enum kind {
     PROBABILITY_MS, /* 0.25,400 */
     NUMBER,         /* 40 */
     FLAG,           /* 0 or 1 */
+    METHODS,        /* 2,3 */
 };
 
 /* One key. */
@@ -40,7 +41,7 @@ static const struct setting settings[] = {
     {"reorder", PROBABILITY_MS, AT(reorder), AT(reorder_ms), LINK_MAX_FAULT_MS},
     {"cut", FLAG, AT(is_cut), 0, 0},
     {"clog", FLAG, AT(is_clogged), 0, 0},
-    {"withheld", NUMBER, AT(withheld), 0, UINT16_MAX},
+    {"withheld", METHODS, AT(withheld), 0, UINT16_MAX},
     {"chunk", NUMBER, AT(chunk), 0, LINK_MAX_CHUNK_BYTES},
 };
 
@@ -76,6 +77,27 @@ static bool read_probability(const char *text, char until, double *number,
     return true;
 }
 
+static bool read_methods(const char *text, uint32_t limit, void *field)
+{
+    uint16_t methods[LINK_MAX_WITHHELD] = {0};
+
+    for (int i = 0; i < LINK_MAX_WITHHELD && *text >= '0' && *text <= '9';
+         i++) {
+        char *end;
+        unsigned long method = strtoul(text, &end, 10);
+
+        if (method > limit || (*end != ',' && *end != '\0'))
+            return false;
+        methods[i] = (uint16_t)method;
+        if (*end == '\0') {
+            memcpy(field, methods, sizeof(methods));
+            return true;
+        }
+        text = end + 1;
+    }
+    return false;
+}
+
 /* Writes the value's field or fields, or none of them. */
 static bool read_value(const struct setting *setting, const char *text,
                        struct link_faults *faults)
@@ -108,6 +130,8 @@ static bool read_value(const struct setting *setting, const char *text,
             return false;
         *(bool *)(void *)(base + setting->at) = number == 1;
         return true;
+    case METHODS:
+        return read_methods(text, setting->limit, base + setting->at);
     }
     return false;
 }
@@ -137,6 +161,11 @@ static void explain(const struct setting *setting, const char *word,
     case FLAG:
         snprintf(error, LINK_MAX_ERROR, "'%.40s': %s is 0 or 1", word,
                  setting->key);
+        break;
+    case METHODS:
+        snprintf(error, LINK_MAX_ERROR,
+                 "'%.40s': %s must list up to %d numbers from 0 to %u", word,
+                 setting->key, LINK_MAX_WITHHELD, (unsigned)setting->limit);
         break;
     }
 }

@@ -134,13 +134,21 @@ class Faults:
         return {link: faults[key] for link, faults in self.now.items()
                 if key in faults}
 
+    def withheld(self, link: Link) -> List[int]:
+        """The methods whose frames a link loses."""
+        methods = self.now[link].get("withheld")
+        return list(map(int, methods.split(","))) if methods else []
+
+    def sides(self) -> List[Set[int]]:
+        """The parts of the cluster between which nothing passes."""
+        return _sides(self.ids, set(self.having("cut")))
+
     def spoken(self, link: Link) -> List[str]:
         """Its faults: a cut stands alone, the others go together."""
         faults = dict(self.now[link])
         said = ["cut"] if faults.pop("cut", None) else []
-        withheld = faults.pop("withheld", None)
-        if withheld:
-            said.append(f"no {method_name(int(withheld))}")
+        faults.pop("withheld", None)
+        said += [f"no {method_name(one)}" for one in self.withheld(link)]
         if faults:
             said.append(" ".join(f"{key}={value}"
                                  for key, value in sorted(faults.items())))
@@ -170,7 +178,7 @@ def network(orders: Iterable[Order], ids: Sequence[int], end_us: int
                     close(*key, now_us)
             for fault in said:
                 opened.setdefault((link, fault), now_us)
-        parts = _sides(ids, set(faults.having("cut")))
+        parts = faults.sides()
         if not sides or sides[-1][1] != parts:
             sides.append((now_us, parts))
     for link, fault in list(opened):

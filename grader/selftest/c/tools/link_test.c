@@ -105,11 +105,13 @@ static void test_chances(void)
           "loss=1 lets a frame pass");
     set_all(&link, "loss=0 cut=1");
     check(strcmp(link_fate(&link, &order, 2, 0).lost, "cut") == 0, "cut");
-    link.faults = (struct link_faults){.withheld = 2};
+    set_all(&link, "cut=0 withheld=1 withheld=2,3");
+    check(link_fate(&link, &order, 3, 0).lost != NULL,
+          "withheld=2,3 lets method 3 pass");
     check(strcmp(link_fate(&link, &order, 2, 0).lost, "withheld") == 0,
-          "withheld=2 lets method 2 pass");
+          "withheld=2,3 lets method 2 pass");
     check(link_fate(&link, &order, 1, 0).lost == NULL,
-          "withheld=2 holds back method 1");
+          "withheld=2,3 holds back method 1");
 }
 
 /*
@@ -215,6 +217,9 @@ static void test_settings(void)
         "cut=2",
         "cut=yes",
         "clog=",
+        "withheld=2,",
+        "withheld=2,65536",
+        "withheld=1,2,3,4,5,6,7,8,9",
         "chunk=99999999",
         "chunk=99999999999999999999",
     };
