@@ -13,10 +13,10 @@
 #include <stdio.h>
 
 #include "app.h"
+#include "client.h"
 #include "client_cluster.h"
 #include "client_commands.h"
 #include "client_health.h"
-#include "client_table.h"
 #include "co.h"
 #include "node.h"
 
@@ -289,5 +289,5 @@ void client_info_start(void)
 {
     started_us = node_upcall_us();
     client_command("INFO", 1, 0, info);
-    client_offer_command("ROLE", 1, 1, tell_role);
+    client_command("ROLE", 1, 1, tell_role);
 }

@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "app.h"
+#include "client.h"
 #include "client_commands.h"
-#include "client_table.h"
 #include "node.h"
 
 #define MAX_CLIENT_NAME_BYTES 64 /* in CLIENT SETNAME */
@@ -257,17 +257,17 @@ static void reset(struct client_request *request)
 void client_profile_start(void)
 {
     client_command("HELLO", 1, 0, hello);
-    client_offer_command("AUTH", 2, 0, auth);
+    client_command("AUTH", 2, 0, auth);
     client_add(&(struct client_command){.name = "CLIENT",
                                         .min_argc = 2,
                                         .parts = client_parts,
                                         .fn = client_run_part});
     client_command("SELECT", 2, 2, select_database);
-    client_offer_command("READONLY", 1, 1, read_where);
-    client_offer_command("READWRITE", 1, 1, read_where);
-    client_offer(&(struct client_command){.name = "RESET",
-                                          .min_argc = 1,
-                                          .max_argc = 1,
-                                          .ends_queue = true,
-                                          .fn = reset});
+    client_command("READONLY", 1, 1, read_where);
+    client_command("READWRITE", 1, 1, read_where);
+    client_add(&(struct client_command){.name = "RESET",
+                                        .min_argc = 1,
+                                        .max_argc = 1,
+                                        .ends_queue = true,
+                                        .fn = reset});
 }

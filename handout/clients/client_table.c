@@ -22,7 +22,6 @@ struct table {
         commands[MAX_COMMANDS]; /* in the order of their adding */
     int count;                  /* how many there are */
     uint16_t slots[SLOTS]; /* a command's place there, from 1 on; 0: free */
-    bool is_offered[MAX_COMMANDS]; /* by client_offer, so it can be replaced */
 };
 
 static struct table tables[PORTS]; /* by port */
@@ -48,49 +47,21 @@ static uint16_t *slot_of(struct table *table, struct bytes name)
     return &table->slots[at];
 }
 
-static void add(const struct client_command *command, bool is_offered)
+void client_add(const struct client_command *command)
 {
     struct table *table = &tables[command->port];
     uint16_t *slot = slot_of(table, bytes_text(command->name));
 
-    if (*slot > 0) {
-        int place = *slot - 1;
-
-        if (table->is_offered[place] == is_offered)
-            node_fatal(
-                "the client command '%s' is registered twice; give one of "
-                "them another name",
-                command->name);
-        if (!is_offered) {
-            table->commands[place] = *command;
-            table->is_offered[place] = false;
-        }
-        return;
-    }
+    if (*slot > 0)
+        node_fatal("the client command '%s' is registered twice; give one of "
+                   "them another name",
+                   command->name);
     if (table->count == MAX_COMMANDS)
         node_fatal("%d client commands are already registered, so '%s' cannot "
                    "be added; raise MAX_COMMANDS",
                    MAX_COMMANDS, command->name);
-    table->is_offered[table->count] = is_offered;
     table->commands[table->count++] = *command;
     *slot = (uint16_t)table->count;
-}
-
-void client_add(const struct client_command *command)
-{
-    add(command, false);
-}
-
-void client_offer(const struct client_command *command)
-{
-    add(command, true);
-}
-
-void client_offer_command(const char *name, int min_argc, int max_argc,
-                          void (*fn)(struct client_request *request))
-{
-    client_offer(&(struct client_command){
-        .name = name, .min_argc = min_argc, .max_argc = max_argc, .fn = fn});
 }
 
 void client_command(const char *name, int min_argc, int max_argc,

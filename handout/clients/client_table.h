@@ -8,15 +8,6 @@
 
 #include "client.h"
 
-/*
- * client_add and client_command for the kit's commands that are newer than kit 1.0.
- * A lab's or a course's command of the same name wins, whichever is added first, so
- * that a new command never breaks code that was written before it.
- */
-void client_offer(const struct client_command *command);
-void client_offer_command(const char *name, int min_argc, int max_argc,
-                          void (*fn)(struct client_request *request));
-
 /* The port's command of that name, in letters of any case, or NULL. */
 const struct client_command *client_table_find(enum client_port port,
                                                struct bytes name);

@@ -9,7 +9,7 @@
 #include "boot_history.h"
 #include "boot_prevote.h"
 #include "boot_recall.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "conclave_addresses.h"
 #include "conclave_admission.h"
@@ -141,7 +141,7 @@ void boot_start(const struct machine *machine)
     raft_init(0, NO_NODE);
     machine_start(machine);
     client_command("SNAPSHOT", 1, 1, snapshot);
-    client_offer_command("TAIL", 2, 2, tail);
+    client_command("TAIL", 2, 2, tail);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

@@ -17,7 +17,7 @@
  *                      of its peers (boot_health.h)
  *
  * A node exits if it contradicts a leader, or so many voters that the others are
- * not a majority. Nodes of kits before 1.3 cannot be asked, and count as agreeing.
+ * not a majority. Nodes with `pre_vote 0` cannot be asked, and count as agreeing.
  *
  * A deployed node compares itself with every connected peer, and ignores those that
  * contradict it; conclave_admission.h says when it exits. If a peer cannot call it, the node

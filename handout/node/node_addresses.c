@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client.h"
 #include "client_health.h"
-#include "client_table.h"
 #include "conclave_addresses.h"
 #include "config_parser.h"
 #include "node.h"
@@ -149,5 +149,5 @@ void conclave_addresses_start(const struct host_ops *host_ops,
     host = host_state;
     directory = cluster;
     own_group = group;
-    client_offer_command("RELOADPEERS", 1, 1, reload_peers);
+    client_command("RELOADPEERS", 1, 1, reload_peers);
 }

@@ -10,7 +10,7 @@
  * The exception is a snapshot that moves an empty log to a very high index, so that
  * a test can check the width of indexes.
  */
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "machine.h"
 #include "node.h"
@@ -138,9 +138,9 @@ int await_snapshot_open(void)
 
 void snapshot_start(void)
 {
-    client_offer_command("COMPACT", 1, 1, compact);
-    client_offer_command("RESTORELATE", 1, 2, restore_late);
-    client_offer_command("TOUCHSTORE", 1, 1, touch_store);
+    client_command("COMPACT", 1, 1, compact);
+    client_command("RESTORELATE", 1, 2, restore_late);
+    client_command("TOUCHSTORE", 1, 1, touch_store);
     rpc_handle(METHOD_INSTALL_SNAPSHOT, await_install, NULL);
 }
 

@@ -96,11 +96,6 @@ static void obey(uint64_t stream, char letter)
         alarm_at_us = ops->now_us(host) + 2300;
         ops->alarm(host, alarm_at_us);
         break;
-    case 'l': /* echo, and say whether that counts as a call */
-        host->peers.called_ms = uv_now(host->loop) - CALLED_LATELY_MS;
-        ops->stream_write(host, stream, "l", 1);
-        tell("called %d", peers_called_lately(host));
-        break;
     case 'x': /* crash */
         abort();
     default: /* no meaning */

@@ -43,10 +43,6 @@ static void dialled_streams(void)
     send_text(fd, "e");
     hear("bytes 1 1");
     expect_bytes(fd, "e");
-    send_text(fd, "l");
-    hear("bytes 1 1");
-    hear("called 1");
-    expect_bytes(fd, "l");
     close(fd);
     hear("down 1");
     end();
@@ -70,10 +66,6 @@ static void accepted_streams(void)
     send_text(fd, "e");
     hear("bytes 2 1");
     expect_bytes(fd, "e");
-    send_text(fd, "l");
-    hear("bytes 2 1");
-    hear("called 0");
-    expect_bytes(fd, "l");
     shutdown(fd, SHUT_WR);
     hear("down 2");
     expect_end(fd);

@@ -15,7 +15,6 @@ import test_any_command
 from command_table import TAGS, shard_of
 from full_run import IS_FULL
 from previous_kit import previous_node
-from store_client import wait_until
 from store_nodes import SHARD_BYTES, Nodes, pipeline, size_of
 from store_run import RECORD_BYTES, Run, as_writes, is_error, short
 
@@ -34,39 +33,21 @@ class LargeRun(Run):
         self.old = [node for node, binary in self.nodes.binaries.items()
                     if binary != current]
         self.rng.shuffle(self.old)
-        self.is_mixed = bool(self.old)
         self.bulk = [[] for _ in range(16)]   # the loaded keys, by shard
 
     def play(self, steps):
-        if self.is_mixed:   # the previous kit takes long with many keys
-            self.load(self.rng.choice(TAGS) + b"old", 1000, bytes(1000))
-        else:
-            self.load_small_keys()
+        self.load_small_keys()
         super().play(steps)
 
     def load_small_keys(self):
         value = b"v" * self.rng.randrange(12)
-        self.wait_for_new_rules()
         self.load(b"bulk", SPREAD_KEYS, value)
         self.load(self.rng.choice(TAGS) + b"bulk", TAGGED_KEYS, value)
-
-    def wait_for_new_rules(self):
-        """A leader must have heard from its peers before it applies them."""
-        nodes = self.nodes
-        if not nodes.is_sharded:
-            return
-        for group in set(nodes.owners):
-            tag = next(tag for tag in (b"{%d}" % n for n in range(999))
-                       if nodes.owner(tag) == group)
-            wait_until(lambda: b"until node" not in nodes.ask(
-                group, b"mset", tag + b"1", bytes(460_000), tag + b"2",
-                bytes(460_000))[1], f"group {group} is upgraded")
 
     def load(self, prefix, count, value):
         """A new key is refused exactly if its shard has no space for it."""
         nodes = self.nodes
-        slack = (RECORD_BYTES if self.is_mixed or self.lab == "transactions"
-                 else 0)
+        slack = RECORD_BYTES if self.lab == "transactions" else 0
         by_shard = [[] for _ in range(16)]
         for key in (b"%s%05d" % (prefix, n) for n in range(count)):
             by_shard[shard_of(key)].append(key)
@@ -123,9 +104,6 @@ class LargeRun(Run):
         self.recent.append(f"node {node} is upgraded")
         self.test.assertEqual(nodes.exits(), [])
         nodes.restart(node, self.current)
-        self.is_mixed = bool(self.old)
-        if not self.old:
-            self.load_small_keys()
 
     def step_at_the_limit(self):
         """Sends usual requests to a shard that has a few bytes left."""

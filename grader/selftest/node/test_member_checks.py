@@ -6,7 +6,7 @@ import unittest
 
 from full_run import only_in_full_run
 from operated_store import FIRST, SETTINGS, WITHOUT_PRE_VOTE, OperatedStore
-from previous_kit import released_node
+from previous_kit import previous_node
 from sim_world import real_node
 
 SLOW = 1
@@ -44,10 +44,9 @@ class Newcomers(unittest.TestCase):
                             WITHOUT_PRE_VOTE)
 
     @only_in_full_run
-    def test_programs_of_kit_1_18(self):
-        self.check_programs(released_node("1.18", "kv"),
-                            released_node("1.18", "membership"),
-                            "it stopped after an entry|does not answer")
+    def test_programs_of_the_previous_kit(self):
+        self.check_programs(previous_node("kv"), previous_node("membership"),
+                            "^-ERR node 4 .* has fixed voters")
 
     def test_a_nearly_full_disk(self):
         store = OperatedStore(self, real_node("membership"),

@@ -10,7 +10,7 @@ import released_kits
 from sim_world import BUILD, ROOT
 
 WITH_COURSE_FILES = released_kits.commits("1.3")
-COMMIT = WITH_COURSE_FILES["1.5"]
+COMMIT = WITH_COURSE_FILES["1.22"]
 
 
 def released_tree(commit):

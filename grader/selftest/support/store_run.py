@@ -60,7 +60,6 @@ class Run:
         self.sessions = {}
         self.sequence = 0
         self.has_moved = False
-        self.is_mixed = False      # some nodes run the previous kit
         self.recent = collections.deque(maxlen=12)
         for script in SCRIPTS:
             test.assertEqual(nodes.ask(1, b"script", b"load", script)[0], "$")
@@ -120,7 +119,7 @@ class Run:
                 *(stable({key: state[key] for key in state.keys() - written})
                   for state in (before, after)),
                 f"a read or a refused command changed a key: {short(replies)}")
-        if self.nodes.is_sharded and not self.is_mixed:
+        if self.nodes.is_sharded:
             self.test.assertLessEqual(max(self.nodes.shard_sizes.values()),
                                       SHARD_BYTES)
         if len(requests) == 1:
@@ -140,15 +139,14 @@ class Run:
             test.assertTrue(error, f"{request} names too long a key")
         else:
             test.assertNotIn(b"a key has at most", error, request)
-        if (request.command.is_read or name in DELETES) and not self.is_mixed:
+        if request.command.is_read or name in DELETES:
             test.assertNotIn(b"OOM", error, request)
         # An entry may name each key twice, once for a condition.
         if request.size + sum(map(len, request.keys)) < 900_000 \
                 and name != b"watch" \
                 and len(set(request.keys)) == len(request.keys):
             test.assertNotIn(b"TOOLARGE", error, request)
-        may_span = name in (b"rename", b"renamenx", b"copy") \
-            and not self.is_mixed
+        may_span = name in (b"rename", b"renamenx", b"copy")
         if (may_span or len(set(map(shard_of, request.keys))) == 1) \
                 and set(map(self.nodes.owner, request.keys)) == {node} \
                 and not self.has_moved:
@@ -164,7 +162,7 @@ class Run:
     def check_refusal(self, node, requests, reply, before):
         """OOM is right only if Redis's result would not fit in its shard."""
         if not is_error(reply) or not reply[1].startswith(b"OOM") \
-                or self.is_mixed or not all(map(self.is_comparable, requests)):
+                or not all(map(self.is_comparable, requests)):
             return
         pipeline(self.oracle, [[b"flushall"], *as_writes(before),
                                *(one.words for one in requests)])
@@ -296,16 +294,15 @@ class Run:
             self.test.assertEqual(len(reply[1]), len(requests))
             errors = [one[1] for one in reply[1] if is_error(one)]
             self.test.assertFalse(
-                not self.is_mixed and any(map(ABORTS.match, errors)),
+                any(map(ABORTS.match, errors)),
                 f"EXEC ran although a command was refused: {short(errors)}")
             self.check(node, requests, reply[1], before, started_s)
             return
         self.test.assertEqual(stable(before), stable(self.state(requests)),
                               f"EXEC replied {reply}")
         self.check_refusal(node, requests, reply, before)
-        if not self.is_mixed and all(
-                one.command.is_read or one.words[0] in DELETES
-                for one in requests):
+        if all(one.command.is_read or one.words[0] in DELETES
+               for one in requests):
             self.test.assertNotRegex(reply[1], rb"^(OOM|-1)")
 
     def step_text(self):

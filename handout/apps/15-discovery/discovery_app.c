@@ -18,7 +18,6 @@
 #include "app.h"
 #include "cancel.h"
 #include "client.h"
-#include "client_table.h"
 #include "co.h"
 #include "discovery_agent.h"
 #include "discovery_feed.h"
@@ -226,14 +225,14 @@ static void script(struct client_request *request)
 
 void app_start(void)
 {
-    client_offer_command("JOIN", 2, 2, join);
-    client_offer_command("LEAVE", 1, 1, await_leave);
-    client_offer_command("SERVICE", 2, 2, control_service);
-    client_offer_command("MEMBERS", 1, 1, list_members);
-    client_offer_command("KNOWN", 1, 1, count_members);
-    client_offer_command("SERVERS", 1, 1, list_servers);
-    client_offer_command("SCRIPT", 3, 0, script);
-    client_offer_command("CHANGES", 1, 1, list_changes);
+    client_command("JOIN", 2, 2, join);
+    client_command("LEAVE", 1, 1, await_leave);
+    client_command("SERVICE", 2, 2, control_service);
+    client_command("MEMBERS", 1, 1, list_members);
+    client_command("KNOWN", 1, 1, count_members);
+    client_command("SERVERS", 1, 1, list_servers);
+    client_command("SCRIPT", 3, 0, script);
+    client_command("CHANGES", 1, 1, list_changes);
     conclave_subscribers_start();
     service_start();
     agent_start();

@@ -17,9 +17,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client.h"
 #include "client_commands.h"
 #include "client_open.h"
-#include "client_table.h"
 #include "co.h"
 #include "discovery_feed.h"
 
@@ -280,10 +280,10 @@ static void list_heard(struct client_request *request)
 void conclave_subscribers_start(void)
 {
     conclave_is_subscribed = is_subscribed;
-    client_offer_command("SUBSCRIBE", 2, 2, subscribe);
-    client_offer_command("UNSUBSCRIBE", 1, 2, unsubscribe);
-    client_offer_command("SUBSCRIBERS", 1, 1, count_subscribers);
-    client_offer_command("STALL", 2, 2, stall);
-    client_offer_command("FOLLOW", 1, 1, follow);
-    client_offer_command("HEARD", 1, 1, list_heard);
+    client_command("SUBSCRIBE", 2, 2, subscribe);
+    client_command("UNSUBSCRIBE", 1, 2, unsubscribe);
+    client_command("SUBSCRIBERS", 1, 1, count_subscribers);
+    client_command("STALL", 2, 2, stall);
+    client_command("FOLLOW", 1, 1, follow);
+    client_command("HEARD", 1, 1, list_heard);
 }

@@ -129,5 +129,5 @@ void conclave_input_start(void)
                                                        SAMPLE_MAP_MS};
     }
     cond_init(&completed, "the input of a job with this number");
-    client_offer_command("INPUT", 2, 3, add_input);
+    client_command("INPUT", 2, 3, add_input);
 }

@@ -201,7 +201,7 @@ void conclave_processor_start(void)
 {
     cond_init(&processor_free, "the processor");
     cond_init(&lag_changed, "the end of a map or reduce");
-    client_offer_command("LAG", 2, 2, set_lag);
-    client_offer_command("CONCLAVE.LAG", 1, 1, show_lag);
-    client_offer_command("WORK", 1, 2, list_work);
+    client_command("LAG", 2, 2, set_lag);
+    client_command("CONCLAVE.LAG", 1, 1, show_lag);
+    client_command("WORK", 1, 2, list_work);
 }

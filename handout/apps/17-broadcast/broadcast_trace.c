@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "broadcast_app.h"
-#include "client_table.h"
+#include "client.h"
 #include "node.h"
 
 #define KEPT_ENTRIES 256
@@ -75,5 +75,5 @@ static void list_entries(struct client_request *request)
 void conclave_trace_start(void)
 {
     started_us = node_wall_us();
-    client_offer_command("TRACE", 1, 1, list_entries);
+    client_command("TRACE", 1, 1, list_entries);
 }

@@ -8,7 +8,7 @@
  *              promised another proposer's ballot
  */
 #include "app.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "conclave_paxos.h"
 #include "paxos.h"
@@ -112,6 +112,6 @@ static void await_start_duel(struct client_request *request)
 
 void conclave_paxos_offer_views(void)
 {
-    client_offer_command("SLOTS", 1, 1, await_show_slots);
-    client_offer_command("DUEL", 1, 1, await_start_duel);
+    client_command("SLOTS", 1, 1, await_show_slots);
+    client_command("DUEL", 1, 1, await_start_duel);
 }

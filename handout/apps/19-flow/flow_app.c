@@ -31,7 +31,7 @@
  *     close MS      a producer closes so long after its last send
  */
 #include "app.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "conclave_flow.h"
 #include "rpc.h"
@@ -330,17 +330,17 @@ static void list_queues(struct client_request *request)
 
 void app_start(void)
 {
-    client_offer_command("CHAN", 3, 3, run_chan);
-    client_offer_command("OPEN", 4, 5, run_open);
-    client_offer_command("PLAIN", 3, 3, run_plain);
-    client_offer_command("SEND", 3, 3, await_run_call);
-    client_offer_command("RECEIVE", 2, 3, await_run_call);
-    client_offer_command("CLOSE", 2, 2, run_close);
-    client_offer_command("PRODUCE", 3, 0, run_job);
-    client_offer_command("CONSUME", 3, 0, run_job);
-    client_offer_command("HALT", 1, 1, run_halt);
-    client_offer_command("BATCH", 3, 0, await_run_batch);
-    client_offer_command("QUEUES", 1, 1, list_queues);
+    client_command("CHAN", 3, 3, run_chan);
+    client_command("OPEN", 4, 5, run_open);
+    client_command("PLAIN", 3, 3, run_plain);
+    client_command("SEND", 3, 3, await_run_call);
+    client_command("RECEIVE", 2, 3, await_run_call);
+    client_command("CLOSE", 2, 2, run_close);
+    client_command("PRODUCE", 3, 0, run_job);
+    client_command("CONSUME", 3, 0, run_job);
+    client_command("HALT", 1, 1, run_halt);
+    client_command("BATCH", 3, 0, await_run_batch);
+    client_command("QUEUES", 1, 1, list_queues);
     conclave_journal_start();
     conclave_queues_start();
     conclave_jobs_start();

@@ -10,7 +10,7 @@
  *     | kind:u8 | queue:u8 | outcome:i16 | number:u32 | time_us:u64 |
  *     | item's size:u32 | item's hash:u64 |
  */
-#include "client_table.h"
+#include "client.h"
 #include "conclave_flow.h"
 
 #define EVENT_BYTES    28
@@ -55,6 +55,6 @@ static void turn_off(struct client_request *request)
 
 void conclave_journal_start(void)
 {
-    client_offer_command("EVENTS", 1, 1, list_events);
-    client_offer_command("NOEVENTS", 1, 1, turn_off);
+    client_command("EVENTS", 1, 1, list_events);
+    client_command("NOEVENTS", 1, 1, turn_off);
 }

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "app.h"
-#include "client_table.h"
+#include "client.h"
 #include "kv.h"
 #include "kv_node.h"
 #include "resp.h"
@@ -22,5 +22,5 @@ static void report_lease(struct client_request *request)
 
 void conclave_lease_status_start(void)
 {
-    client_offer_command("CONCLAVE.LEASE", 1, 1, report_lease);
+    client_command("CONCLAVE.LEASE", 1, 1, report_lease);
 }

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "app.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "detector.h"
 #include "failover_app.h"
@@ -179,9 +179,9 @@ static void count_suspicions(void *arg)
 
 void failover_words_start(void)
 {
-    client_offer_command("VIEW", 1, 1, await_view_command);
-    client_offer_command("TRUSTS", 1, 2, await_trusts_command);
-    client_offer_command("CONCLAVE.REPLICA", 1, 2, await_replica_command);
+    client_command("VIEW", 1, 1, await_view_command);
+    client_command("TRUSTS", 1, 2, await_trusts_command);
+    client_command("CONCLAVE.REPLICA", 1, 2, await_replica_command);
 }
 
 void failover_suspicions_start(void)

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 #include "app.h"
-#include "client_table.h"
+#include "client.h"
 #include "failover_app.h"
 #include "list.h"
 #include "node.h"
@@ -132,18 +132,18 @@ void front_words_start(void)
 {
     list_init(&idle);
     for (size_t i = 0; i < COMMAND_COUNT; i++)
-        client_offer(&(struct client_command){.name = commands[i].name,
-                                              .min_argc = commands[i].words,
-                                              .max_argc = commands[i].words,
-                                              .keys = {1, 1, 1},
-                                              .is_write = commands[i].is_write,
-                                              .is_ordered = true,
-                                              .fn = await_command});
-    client_offer_command("SESSION", 1, 1, open_session);
-    client_offer(&(struct client_command){.name = "REQ",
-                                          .min_argc = 5,
-                                          .max_argc = 6,
-                                          .is_write = true,
-                                          .is_ordered = true,
-                                          .fn = await_numbered});
+        client_add(&(struct client_command){.name = commands[i].name,
+                                            .min_argc = commands[i].words,
+                                            .max_argc = commands[i].words,
+                                            .keys = {1, 1, 1},
+                                            .is_write = commands[i].is_write,
+                                            .is_ordered = true,
+                                            .fn = await_command});
+    client_command("SESSION", 1, 1, open_session);
+    client_add(&(struct client_command){.name = "REQ",
+                                        .min_argc = 5,
+                                        .max_argc = 6,
+                                        .is_write = true,
+                                        .is_ordered = true,
+                                        .fn = await_numbered});
 }

@@ -16,7 +16,7 @@
 
 #include "app.h"
 #include "boot_prevote.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "election.h"
 #include "node.h"
@@ -206,11 +206,11 @@ static void boot(void *arg)
 void app_start(void)
 {
     raft_init(0, NO_NODE);
-    client_offer_command("COMPACT", 1, 1, await_compact);
-    client_offer_command("VOTEDFOR", 1, 1, tell_vote);
-    client_offer_command("ASSUME", 3, 3, assume_state);
-    client_offer_command("SAWTERM", 2, 2, report_term);
-    client_offer_command("WAITCHANGED", 1, 1, await_changed);
+    client_command("COMPACT", 1, 1, await_compact);
+    client_command("VOTEDFOR", 1, 1, tell_vote);
+    client_command("ASSUME", 3, 3, assume_state);
+    client_command("SAWTERM", 2, 2, report_term);
+    client_command("WAITCHANGED", 1, 1, await_changed);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

@@ -4,7 +4,7 @@
 #include "kv_effects.h"
 
 #include "app.h"
-#include "client_table.h"
+#include "client.h"
 #include "kv_pairs.h"
 #include "resp.h"
 #include "store.h"
@@ -71,6 +71,6 @@ const struct machine *kv_effects_watch(const struct machine *machine)
     inner = machine;
     watching = *machine;
     watching.await_apply = await_apply;
-    client_offer_command("PEEK", 1, 2, peek);
+    client_command("PEEK", 1, 2, peek);
     return &watching;
 }

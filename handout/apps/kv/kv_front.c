@@ -17,7 +17,7 @@
 #include <stdlib.h>
 
 #include "app.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "conclave_write_rate.h"
 #include "kv_ask.h"
@@ -320,18 +320,6 @@ static int run(struct client_request *requests[], int count)
 
 /* ---- Registering ------------------------------------------------------------------ */
 
-static bool is_in_first_kit(const char *name)
-{
-    static const char *const names[] = {
-        "get",  "set", "mget",   "del",  "exists", "append", "incrby",
-        "incr", "ttl", "dbsize", "getm", "cas",    "session"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (word_is(bytes_text(name), names[i]))
-            return true;
-    return false;
-}
-
 void kv_front_start(void)
 {
     /* A transaction or a lock can keep a request waiting for another group. */
@@ -351,10 +339,7 @@ void kv_front_start(void)
             .data = word,
             .batch_fn = run};
 
-        if (is_in_first_kit(word->name))
-            client_add(&command);
-        else
-            client_offer(&command);
+        client_add(&command);
     }
     client_add(&(struct client_command){.name = "req",
                                         .min_argc = 4,

@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client.h"
 #include "client_commands.h"
-#include "client_table.h"
 #include "co.h"
 #include "conclave_write_rate.h"
 #include "event.h"
@@ -383,7 +383,7 @@ void kv_keyspace_start(void)
         struct client_command command = commands[i];
         command.is_ordered = true;
         command.is_write = command.fn == flush;
-        client_offer(&command);
+        client_add(&command);
     }
     cond_init(&walk_ended, "another walk over all keys");
     client_info("Memory", put_memory);

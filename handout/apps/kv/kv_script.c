@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client_table.h"
+#include "client.h"
 #include "conclave_write_rate.h"
 #include "kv_expiry.h"
 #include "kv_retry.h"
@@ -384,6 +384,6 @@ void kv_script_start(void)
         struct client_command command = commands[i];
         command.is_ordered = true;
         command.is_abandonable = kv_below.await_together != NULL;
-        client_offer(&command);
+        client_add(&command);
     }
 }

@@ -25,7 +25,7 @@
 #include "app.h"
 #include "boot.h"
 #include "cancel.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "ledger.h"
 #include "node.h"
@@ -278,13 +278,13 @@ void app_start(void)
     machine.snapshot = snapshot_padded;
     machine.restore = restore_padded;
     client_command("PROPOSE", 2, 3, propose);
-    client_offer_command("ANSWER", 2, 3, answer);
+    client_command("ANSWER", 2, 3, answer);
     client_command("CONFIRM", 1, 2, confirm);
     client_command("LEDGER", 1, 1, ledger);
-    client_offer_command("WAITAPPLIED", 2, 2, await_applied);
-    client_offer_command("INTERCEPTED", 1, 1, report_intercepted);
-    client_offer_command("LASTINDEX", 1, 1, last_index);
-    client_offer_command("GIVEUP", 1, 2, give_up);
-    client_offer_command("PAD", 2, 2, set_padding);
+    client_command("WAITAPPLIED", 2, 2, await_applied);
+    client_command("INTERCEPTED", 1, 1, report_intercepted);
+    client_command("LASTINDEX", 1, 1, last_index);
+    client_command("GIVEUP", 1, 2, give_up);
+    client_command("PAD", 2, 2, set_padding);
     boot_start(&machine);
 }

@@ -14,7 +14,7 @@
  */
 #include "app.h"
 #include "cells.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "node.h"
 #include "register.h"
@@ -127,22 +127,22 @@ static void boot(void *arg)
 
 void app_start(void)
 {
-    client_offer(&(struct client_command){.name = "GET",
-                                          .min_argc = 2,
-                                          .max_argc = 2,
-                                          .keys = {1, 1, 1},
-                                          .is_ordered = true,
-                                          .fn = await_get});
-    client_offer(&(struct client_command){.name = "SET",
-                                          .min_argc = 3,
-                                          .max_argc = 3,
-                                          .keys = {1, 1, 1},
-                                          .is_write = true,
-                                          .is_ordered = true,
-                                          .fn = await_set});
-    client_offer_command("DBSIZE", 1, 1, count_cells);
-    client_offer_command("CELLS", 1, 3, await_show_cells);
-    client_offer_command("STAMP.NEWER", 5, 5, compare_stamps);
+    client_add(&(struct client_command){.name = "GET",
+                                        .min_argc = 2,
+                                        .max_argc = 2,
+                                        .keys = {1, 1, 1},
+                                        .is_ordered = true,
+                                        .fn = await_get});
+    client_add(&(struct client_command){.name = "SET",
+                                        .min_argc = 3,
+                                        .max_argc = 3,
+                                        .keys = {1, 1, 1},
+                                        .is_write = true,
+                                        .is_ordered = true,
+                                        .fn = await_set});
+    client_command("DBSIZE", 1, 1, count_cells);
+    client_command("CELLS", 1, 3, await_show_cells);
+    client_command("STAMP.NEWER", 5, 5, compare_stamps);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

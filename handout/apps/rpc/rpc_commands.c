@@ -26,7 +26,7 @@
 #include <string.h>
 
 #include "cancel.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "event.h"
 #include "node.h"
@@ -348,9 +348,9 @@ void rpc_commands_start(void)
     client_command("RPC.MANY", 5, 0, await_many_command);
     client_command("RPC.CANCEL", 2, 3, await_cancel_command);
     client_command("RPC.PENDING", 1, 1, await_pending_command);
-    client_offer_command("RPC.USAGE", 1, 1, await_usage_command);
+    client_command("RPC.USAGE", 1, 1, await_usage_command);
     client_command("RPC.UP", 2, 2, await_up_command);
     client_command("RPC.PING", 3, 3, await_ping_command);
-    client_offer_command("RPC.SESSIONS", 2, 2, await_sessions_command);
+    client_command("RPC.SESSIONS", 2, 2, await_sessions_command);
     client_command("ONCE.COUNT", 1, 1, await_once_count_command);
 }

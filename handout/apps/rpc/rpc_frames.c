@@ -11,7 +11,7 @@
  * per frame, [type, method, call id, payload]. If frame_next fails, the last
  * item is the name of its outcome.
  */
-#include "client_table.h"
+#include "client.h"
 #include "frame.h"
 #include "node.h"
 #include "rpc_app.h"
@@ -113,6 +113,6 @@ static void await_read_command(struct client_request *request)
 
 void rpc_frames_start(void)
 {
-    client_offer_command("FRAME.HEADER", 5, 6, await_header_command);
-    client_offer_command("FRAME.READ", 2, 0, await_read_command);
+    client_command("FRAME.HEADER", 5, 6, await_header_command);
+    client_command("FRAME.READ", 2, 0, await_read_command);
 }

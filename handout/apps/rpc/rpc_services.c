@@ -19,7 +19,7 @@
  *     SERVICE.BUSY                      requests being served
  */
 #include "cancel.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "event.h"
 #include "node.h"
@@ -273,13 +273,13 @@ void rpc_services_start(void)
         rpc_handle(services[i].method, await_service, &services[i]);
     client_command("SERVICE.GATE", 2, 2, await_gate_command);
     client_command("SERVICE.FORWARD", 2, 3, await_forward_command);
-    client_offer_command("SERVICE.PAD", 2, 2, await_pad_command);
+    client_command("SERVICE.PAD", 2, 2, await_pad_command);
     client_command("SERVICE.SERVED", 2, 2, await_served);
-    client_offer_command("SERVICE.LAST", 1, 1, await_last);
-    client_offer_command("SERVICE.BUDGET", 1, 1, await_budget);
-    client_offer_command("SERVICE.OUTCOME", 1, 1, await_outcome);
-    client_offer_command("SERVICE.REFUSE", 1, 1, await_refuse_command);
-    client_offer_command("SERVICE.DRAIN", 1, 1, await_drain_command);
+    client_command("SERVICE.LAST", 1, 1, await_last);
+    client_command("SERVICE.BUDGET", 1, 1, await_budget);
+    client_command("SERVICE.OUTCOME", 1, 1, await_outcome);
+    client_command("SERVICE.REFUSE", 1, 1, await_refuse_command);
+    client_command("SERVICE.DRAIN", 1, 1, await_drain_command);
     client_command("SERVICE.COUNTER", 1, 1, await_counter);
     client_command("SERVICE.BUSY", 1, 1, await_busy);
 }

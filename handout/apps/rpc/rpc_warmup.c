@@ -23,7 +23,7 @@
 #include <stdlib.h>
 
 #include "cancel.h"
-#include "client_table.h"
+#include "client.h"
 #include "co.h"
 #include "node.h"
 #include "rpc_app.h"
@@ -302,8 +302,8 @@ static void await_start_command(struct client_request *request)
 
 void rpc_warmup_start(void)
 {
-    client_offer_command("WARMUP.AWAIT", 2, 2, await_await_command);
-    client_offer_command("WARMUP.START", 2, 2, await_start_command);
+    client_command("WARMUP.AWAIT", 2, 2, await_await_command);
+    client_command("WARMUP.START", 2, 2, await_start_command);
     client_command("WARMUP.ALL", 3, 5, await_all_command);
     client_command("WARMUP.RACE", 3, 5, await_race_command);
     client_command("WARMUP.FUTURE", 2, 2, await_future_command);

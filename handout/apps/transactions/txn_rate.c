@@ -11,8 +11,8 @@
 #include "sharding_app.h"
 #include "txn_app.h"
 
-/* The request is a KV_EXISTS of this key, which a node of an older kit answers without
- * harm. Its amount is the tokens, and its version the longest wait in microseconds.
+/* The request is a KV_EXISTS of this key, which a node without `write_rate` answers
+ * without harm. Its amount is the tokens, and its version the longest wait in microseconds.
  * The answer is the wait, or REFUSED_WAIT. */
 #define RATE_KEY     "kit-write-rate"
 #define REFUSED_WAIT (-1)

@@ -24,7 +24,7 @@
 
 #include "app.h"
 #include "cancel.h"
-#include "client_table.h"
+#include "client.h"
 #include "conclave_write_rate.h"
 #include "kv_ask.h"
 #include "kv_pairs.h"
@@ -344,12 +344,12 @@ static const struct client_part parts[] = {
 
 void txn_words_start(void)
 {
-    client_offer(&(struct client_command){.name = "TXN",
-                                          .min_argc = 2,
-                                          .is_write = true,
-                                          .is_abandonable = true,
-                                          .parts = parts,
-                                          .fn = await_part_with_deadline});
-    client_offer_command("CONCLAVE.COORDINATED", 1, 1,
-                         conclave_txn_status_put_coordinated);
+    client_add(&(struct client_command){.name = "TXN",
+                                        .min_argc = 2,
+                                        .is_write = true,
+                                        .is_abandonable = true,
+                                        .parts = parts,
+                                        .fn = await_part_with_deadline});
+    client_command("CONCLAVE.COORDINATED", 1, 1,
+                   conclave_txn_status_put_coordinated);
 }
