@@ -38,20 +38,10 @@ import re
 import sys
 from typing import Dict, List, Optional, Sequence
 
-from basics import strays
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 RECORD = ".skeletons"
 EDITS = "solution/edited-skeletons"
-# Git reports a conflict if two branches change adjacent lines. Kits 1.7 and 1.8
-# recorded a course's labs between the first and between the second pair of these
-# lines, so the lines stay in RECORD for good.
-FIXED_LINES = (
-    "a4ba26b8e53c384a6ccc42296b1cce4af3a86590f928d3c1c5eb95e372ef9129  5-kv/state_image.c",
-    "1ec4ae62d3515515aecc0adb56a7a8744c39b41cda1a35eeb08859663f466ee7  6-lease/lease.c",
-    "e14e30e795e9b2ad56bd68b90eea876adfc842530eeffeb3cf6ef3f60fddce30  5-kv/state_image.c",
-    "b65ca914848482d6bb584b746695221471fc6be56b9d2b182fb295a3092956a2  6-lease/lease.c",
-)
 
 BEGIN = re.compile(r"^(\s*)// BEGIN SOLUTION(?::|\s*$)(.*)$")
 BAR = re.compile(r"^\s*// \|( (.*))?$")
@@ -158,26 +148,12 @@ class Skeletons:
         path = self.labs / RECORD
         if not path.exists():
             return {}
-        # A file's current line wins over its fixed ones.
-        pairs = map(str.split, sorted(path.read_text().splitlines(),
-                                      key=lambda line: line not in FIXED_LINES))
+        pairs = map(str.split, path.read_text().splitlines())
         return {pair[1]: pair[0] for pair in pairs if len(pair) == 2}
 
     def write_record(self) -> None:
-        fixed = [line for line in FIXED_LINES if line.split()[1] in self.made]
-        before: List[str] = []
-        own: List[str] = []
-        after: List[str] = []
-        for name, text in sorted(self.made.items()):
-            line = f"{digest(text)}  {name}"
-            if re.match(r"[5-9]\d-", name):
-                own.append(line)
-            elif name.partition("/")[0] in strays.yielding() and name > "15":
-                after.append(line)  # A course's lab of that number is in `before`.
-            elif line not in fixed:
-                (before if name < "6" else after).append(line)
         (self.labs / RECORD).write_text("".join(
-            f"{line}\n" for line in (*before, *fixed[:3], *own, *fixed[3:], *after)))
+            f"{digest(text)}  {name}\n" for name, text in sorted(self.made.items())))
 
     def present(self, name: str) -> Optional[str]:
         path = self.labs / name

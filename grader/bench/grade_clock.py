@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-import functools
 import os
 import pathlib
 import re
 import signal
 import subprocess
 import sys
-import tempfile
 import time
-from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Dict, List, NamedTuple, Sequence
 
 # A compiler cache would hide the build. A student sets none of these.
 _UNSET = ("MAKEFLAGS", "MAKELEVEL", "ARGS", "BUILD", "FLAVOUR",
@@ -20,8 +18,6 @@ _UNSET = ("MAKEFLAGS", "MAKELEVEL", "ARGS", "BUILD", "FLAVOUR",
 ENVIRONMENT = {**{name: value for name, value in os.environ.items()
                   if name not in _UNSET and not name.startswith("CONCLAVE_")},
                "CCACHE_DISABLE": "1", "CONCLAVE_COURSE": ""}
-_IDLE_S = 0.5
-_PERF = "perf", "stat", "-x;", "-e", "task-clock"
 
 
 class Times(NamedTuple):
@@ -53,50 +49,20 @@ def timed(command: Sequence[str], directory: pathlib.Path,
                  used.ru_maxrss / 1024)
 
 
-@functools.lru_cache(maxsize=None)
-def has_perf() -> bool:
-    try:
-        done = subprocess.run([*_PERF, "true"], capture_output=True)
-        return done.returncode == 0
-    except OSError:
-        return False
-
-
-def timed_in_sandbox(command: Sequence[str], directory: pathlib.Path
-                     ) -> Times:
-    """Up to kit 1.14, the CPU time that the system reports for a grade lacks
-    most of what ran in the sandbox. perf counts every process."""
-    if not has_perf():
-        return timed(command, directory)
-    with tempfile.NamedTemporaryFile("r") as counts:
-        times = timed([*_PERF, "-o", counts.name, *command], directory)
-        row = next(line for line in counts if "task-clock" in line)
-    cpu_ms = float(row.split(";")[0].replace(",", "."))
-    return times._replace(cpu_s=cpu_ms / 1000)
-
-
-def until(pattern: str, command: Sequence[str], directory: pathlib.Path,
-          order: Optional[str] = None) -> Tuple[Times, str]:
-    """Also returns the line. With an `order`, the clock starts when the
-    command is idle and receives that input."""
+def until(pattern: str, command: Sequence[str], directory: pathlib.Path
+          ) -> Times:
+    """Runs a command until it prints a line that matches."""
     with _start(command, directory) as process:
         assert process.stdin is not None and process.stdout is not None
-        idle_s = 0.0
-        while order is not None:
-            time.sleep(_IDLE_S)
-            before_s, idle_s = idle_s, _tree_cpu_s(process.pid)
-            if before_s == idle_s:
-                process.stdin.write(order)
-                break
         process.stdin.close()
         began, line = time.monotonic(), ""
         for line in process.stdout:
             if re.match(pattern, line):
                 times = Times(time.monotonic() - began,
-                              _tree_cpu_s(process.pid) - idle_s)
+                              _tree_cpu_s(process.pid))
                 process.send_signal(signal.SIGTERM)
                 process.stdout.read()
-                return times, line
+                return times
     sys.exit(f"{' '.join(command)} ended too early in {directory}: {line}")
 
 

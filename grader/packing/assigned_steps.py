@@ -80,9 +80,6 @@ def mark_assignment(text: str, itinerary: Itinerary, lab: str) -> Pages:
 
     text = tasks.HEADING.sub(heading, masked(text))
     text, questions = _split_questions(text, _questions(itinerary, lab))
-    # A lab of kit 1.7 may have no headings for its steps.
-    if not tasks.HEADING.search(text):
-        return Pages(unmasked(text))
     for deadline, following in zip(deadlines, deadlines[1:]):
         end = _end_of(text, deadline.steps[-1])
         above, below = (overview.date(itinerary.plan, due.section)

@@ -9,7 +9,6 @@ from __future__ import annotations
 import datetime
 import math
 import pathlib
-import re
 from typing import List, Optional, Sequence, Tuple
 
 from classroom.common import trouble
@@ -119,29 +118,6 @@ def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> List[str]:
             texts.append(f"warning: {why}; do not publish its {what} while "
                          "students can submit")
     return texts
-
-
-def _is_of_course(package: pathlib.Path, plan: CourseFile) -> bool:
-    """Another term's package has none of the course's due dates."""
-    dates = [section.due for section in plan.sections.values() if section.due]
-    path = package / course_file.NAME
-    text = path.read_text(errors="replace") if path.is_file() else ""
-    return not dates or any(date in text for date in dates)
-
-
-def may_update_older_kit(plan: CourseFile, out: pathlib.Path, number: str
-                         ) -> bool:
-    """Whether students may have a package of another kit than `number`: one
-    was built into `out`, or none was although the term has begun."""
-    built = set()
-    for package in out.glob("conclave-*"):
-        found = re.match(r"conclave-(\d+\.\d+)\+", package.name)
-        if found and package.is_dir() and _is_of_course(package, plan):
-            built.add(found[1])
-    if built:
-        return built != {number}
-    deadlines = filter(None, map(plan.deadline, plan.sections.values()))
-    return any(due < datetime.datetime.now(due.tzinfo) for due in deadlines)
 
 
 def past_labs(plan: CourseFile) -> List[str]:

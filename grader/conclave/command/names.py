@@ -246,9 +246,7 @@ def narrow(chosen: Sequence[Course], patterns: Sequence[str]
 def replayed(courses: Sequence[Course], names: Sequence[str], what: str
              ) -> Tuple[Course, int, str]:
     """Returns a lab with only the test of --replay, its seed and its stack."""
-    # ":isolated" is what earlier kits wrote for ":reference".
-    name, colon, rest = re.sub(r":isolated$", ":reference",
-                               what).partition(":")
+    name, colon, rest = what.partition(":")
     labs = choose(courses, names)[0] if names else courses
     found = [(course, test) for course in choose(labs, [name])[0]
              for test in course.tests]

@@ -12,7 +12,7 @@ from ..course.spec import Lab
 from . import design
 from .stage_files import _read_or_none, bare
 
-TOLD = "KIT"  # "kit 1.9": the package that packed the submission
+TOLD = "KIT"  # "kit NUMBER": the package that packed the submission
 
 
 def headers(root: pathlib.Path, lab: Lab, folder: pathlib.Path

@@ -154,12 +154,6 @@ class NewLab(unittest.TestCase):
         problem, = self.problems()
         self.assertRegex(problem, r"bids\.c:27: .* answer to bids/2")
 
-    def test_a_lab_with_bold_titles_keeps_its_freedom(self):
-        self.edit(LAB + "README.md", r"### Step.*: (.*) \(bids/(.)\)",
-                  r"### Step \2: Read\n\n**Task \2: \1.**")
-        self.edit(LAB + "hints.md", "### Recipe", "## Recipe")
-        self.assertEqual(self.problems(), [])
-
     def test_a_task_that_extends_a_function_needs_a_rule(self):
         self.edit(LAB + "tasks.ini", "c = await", "c = bid_place await")
         solution = self.root / "solution/50-bids"

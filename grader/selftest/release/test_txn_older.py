@@ -1,5 +1,5 @@
-"""Lab 11 of an older kit gets claims and queues from today's provided code,
-but no lanes: its log entries must mean the same to every kit's lab code."""
+"""A stored lab 11 without lanes gets claims and queues from the provided code,
+but no lanes: its log entries must keep their meaning."""
 
 import pathlib
 import tempfile
