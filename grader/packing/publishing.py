@@ -8,14 +8,12 @@ from __future__ import annotations
 
 import datetime
 import math
-import pathlib
 from typing import List, Optional, Sequence, Tuple
 
 from classroom.common import trouble
 from classroom.marks import lateness
 from classroom.results import store
 from conclave.common import times
-from conclave.course import course_file
 from conclave.course.course_file import Assignment, CourseFile
 
 from .tracked import Trouble
