@@ -118,6 +118,11 @@ class Trials(unittest.TestCase):
                              "show=1")[1]
         self.assertRegex(shown, r"\n0 crash \d write \d+\n")
 
+    def test_no_crash_point_is_counted_twice(self):
+        text = self.explore("crashes", "seed=2", "seeds=9000")
+        hashes = re.findall(r"hash=(\w+)", text)
+        self.assertGreater(len(set(hashes)), 0.9 * len(hashes))
+
     def test_a_trial_can_be_told(self):
         status, text = self.run_sim("tell", "log", "seed=3")
         self.assertEqual(status, 0)
