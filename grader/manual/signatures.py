@@ -1,4 +1,5 @@
-"""Copies the signatures in docs/reference.md from the headers.
+"""Copies the signatures in docs/reference.md and in the labs' provided.md
+from the headers.
 
 A header's section starts with a code block that declares the functions which
 the section's list describes.
@@ -12,7 +13,7 @@ import re
 from conclave.course import contracts
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGE = ROOT / contracts.PAGE
+PAGES = contracts.pages(ROOT)
 
 
 def added_to(page: str) -> str:

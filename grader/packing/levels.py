@@ -87,7 +87,7 @@ def _replace_skeleton(files: Dict[str, Entry], root: pathlib.Path, folder: str
         files.update((f"labs/{name}", Entry(content))
                      for name, content in starting.items())
     for header in starters.private_headers(folder):
-        _edit(files, contracts.PAGE,
+        _edit(files, f"labs/{folder}/{contracts.LAB_PAGE}",
               lambda text: _section(text, f"### {header}"))
     return [*starters.private_headers(folder),
             *(f"]({name.rpartition('/')[2]}" for name in gone

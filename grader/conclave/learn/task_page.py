@@ -116,7 +116,7 @@ def _contracts(progress: Progress, step: Step, width: int) -> Iterator[Line]:
         subject = f"{', '.join(names)}: " if len(used) < len(names) else ""
         for text in markdown.render(
                 f"{subject}{contract.text} ({contract.header})",
-                contracts.PAGE, width - 6) if contract.text else ():
+                contract.page, width - 6) if contract.text else ():
             yield Line(f"      {text}")
 
 

@@ -1,4 +1,5 @@
-"""Compares docs/reference.md with the headers and the reference solution."""
+"""Compares docs/reference.md and the labs' provided.md with the headers and
+the reference solution."""
 
 import re
 import unittest
@@ -11,7 +12,7 @@ from paths import ROOT
 FUNCTION = re.compile(r"^(?:#define |(?!typedef)[A-Za-z_][\w *]*[ *])(\w+)\(",
                       re.M)
 TYPE = re.compile(r"^((?:struct|enum) \w+) \{", re.M)
-PAGE = (ROOT / "docs" / "reference.md").read_text()
+PAGE = "".join(path.read_text() for path in contracts.pages(ROOT))
 SOLUTION = [path for path in ROOT.glob("solution/[0-9]*/*.c")
             if (ROOT / "labs" / path.parent.name / path.name).exists()]
 

@@ -101,7 +101,8 @@ class Tasks(Partial):
                 if not found:
                     yield f"[{task.label}] uses {name}, which is in no header"
                 elif not found.text and " " not in name:
-                    yield (f"{contracts.PAGE} lacks `{name}` below "
+                    yield (f"{contracts.PAGE} or the lab's "
+                           f"{contracts.LAB_PAGE} lacks `{name}` below "
                            f"### {found.header}")
             if not task.optional:
                 known |= {*own, *missing}
