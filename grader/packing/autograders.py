@@ -183,14 +183,15 @@ def gradescope(inside: Files, asked: Asked, minutes: float) -> Files:
 
 
 def autolab(inside: Files, asked: Asked, minutes: float) -> Files:
-    """The two files of an Autolab assessment."""
+    """The two files of an Autolab assessment, and the recipe of its image."""
     nothing = json.dumps({"scores": {one.lab.name: 0
                                      for one in asked.graded()}})
     text = _template("autolab-Makefile").content.decode()
     return {"autograde-Makefile":
             Entry(text.replace("@NOTHING@", nothing).encode()),
             "autograde.tar":
-            Entry(tar_bytes(inside, "conclave"))}
+            Entry(tar_bytes(inside, "conclave")),
+            "Containerfile": _template("autolab-Containerfile")}
 
 
 def prairielearn(inside: Files, asked: Asked, minutes: float) -> Files:

@@ -114,7 +114,10 @@ class Platforms(standin.Folder):
 
     def test_autolab(self):
         """As Tango does: three files in the user's home, and make."""
-        makefile, archive = self.package("autolab", self.secret())
+        made = {path.name: path
+                for path in self.package("autolab", self.secret())}
+        makefile, archive = made["autograde-Makefile"], made["autograde.tar"]
+        self.assertIn("/usr/bin/autodriver", made["Containerfile"].read_text())
         home = self.folder / "home"
         home.mkdir()
         shutil.copy(makefile, home / "Makefile")
