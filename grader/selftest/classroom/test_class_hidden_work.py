@@ -8,7 +8,9 @@ import pathlib
 import random
 import re
 import shutil
+import unittest
 import zipfile
+from importlib.util import find_spec
 from unittest import mock
 
 from classroom import cli
@@ -34,6 +36,7 @@ def submission(number, day, names, history=()):
     return text
 
 
+@unittest.skipUnless(find_spec("yaml"), "PyYAML is not installed")
 class Gradescope(Class):
     def export(self, top, *submissions, status=None):
         """A submission's number is also its score."""
@@ -117,6 +120,23 @@ class Gradescope(Class):
         self.write("course.ini", COURSE.replace("days = 3", "days = 0"))
         self.assertIn("2026-10-01 09:00:00+00:00 should count, but its files",
                       self.do("f --lab rpc", 1))
+
+    def test_names_are_read_as_yaml(self):
+        path = self.write("m.yml", (
+            'submission_1:\n  :submitters: &team\n  - :name: "\\U00020BB7田"\n'
+            "  - :name: Maria de\n      la Cruz\n    :sid: 007\n"
+            "  - :name: 'O''Neil \"Jim\"'\n  - :name: No\n"
+            "  :results: {a: &time 2026-10-01 09:00:00 Z}\n"
+            "  :created_at: *time\n  :history:\n  - :submitters: *team\n"))
+        found, = gradescope_yaml.read(path)
+        self.assertEqual([person["name"] for person in found.submitters],
+                         ["𠮷田", "Maria de la Cruz", 'O\'Neil "Jim"', "No"])
+        self.assertEqual(found.submitters[1]["sid"], "007")
+        self.assertEqual(found.when, "2026-10-01T09:00:00+00:00")
+        self.assertEqual(found.history[0].submitters, found.submitters)
+        with mock.patch.dict("sys.modules", yaml=None), \
+                self.assertRaisesRegex(Trouble, "needs .* PyYAML"):
+            gradescope_yaml.read(path)
 
     def test_damaged_metadata_is_read_or_refused(self):
         text = submission(9, 9, "ann bob", [(4, 1), ("", 2)]) * 2

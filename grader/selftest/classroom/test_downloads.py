@@ -9,6 +9,7 @@ import tarfile
 import tempfile
 import unittest
 import zipfile
+from importlib.util import find_spec
 
 from classroom.intake import content, download, entries, unpack
 
@@ -47,6 +48,7 @@ CLASS = {
 }
 
 
+@unittest.skipUnless(find_spec("yaml"), "PyYAML is not installed")
 class Downloads(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory(prefix="cv-test-")

@@ -10,9 +10,11 @@ import pathlib
 import random
 import tempfile
 import unittest
+from importlib.util import find_spec
 from unittest import mock
 
 from classroom import cli
+from classroom.intake.gradescope_yaml import NEEDS_PYYAML
 from classroom.marks import deadlines, marks
 from classroom.reports import closing, standing
 from classroom.results import meta_keys, store
@@ -103,6 +105,8 @@ class Results(unittest.TestCase):
                 contextlib.redirect_stderr(out), \
                 mock.patch("signal.signal", lambda *_: None):
             found = cli.main([str(word) for word in words])
+        if NEEDS_PYYAML in out.getvalue() and not find_spec("yaml"):
+            self.skipTest("PyYAML is not installed")
         return found, out.getvalue()
 
     def command(self, *words, status=None):
