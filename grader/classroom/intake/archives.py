@@ -3,7 +3,7 @@
     with opened(path) as file, reading(path.name):
         for name, source in members(file, gauge): ...
 
-Kinds are known by what a file holds, whatever its name says. A member that is
+Kinds are known by a file's first bytes, whatever its name says. A member that is
 no regular file has no source, only the words for what it is. What is read is
 gauged: a header may ask for gigabytes, and a stream of zeros never ends.
 """
@@ -33,7 +33,7 @@ CHUNK = 1 << 16
 HEAD_BYTES = 512            # by which kinds are known
 LINK = "a link or a device"
 _TAR = ((0, b"\x1f\x8b"), (0, b"BZh"), (0, b"\xfd7zXZ\0"), (257, b"ustar"))
-_ZIP = (b"PK\x03\x04", b"PK\x05\x06")
+_ZIP = (b"PK\x03\x04", b"PK\x05\x06", b"PK\x07\x08", b"PK00PK")
 _ENCRYPTED = 1              # of a zip member's flags
 # What cannot be read here, and what it is.
 _CLOSED = ((b"Rar!", "a RAR archive"), (b"7z\xbc\xaf", "a 7z archive"),
@@ -98,13 +98,12 @@ def what_else(head: bytes, name: str) -> str:
 
 def members(file: IO[bytes], gauge: Gauge) -> Iterator[Member]:
     """All of an archive's members but folders. Use it within reading()."""
-    zipped = zipfile.is_zipfile(file)
-    file.seek(0)
-    if not zipped and file.read(len(_ZIP[0])) == _ZIP[0]:
+    head = file.read(HEAD_BYTES)
+    if head.startswith(_ZIP) and not zipfile.is_zipfile(file):
         raise zipfile.BadZipFile("the end is missing; the upload may have "
                                  "been cut off")
     file.seek(0)
-    return _of_zip(file) if zipped else _of_tar(file, gauge)
+    return _of_zip(file) if head.startswith(_ZIP) else _of_tar(file, gauge)
 
 
 @contextmanager
@@ -167,13 +166,15 @@ def _of_tar(file: IO[bytes], gauge: Gauge) -> Iterator[Member]:
 
 def _decompressed(file: IO[bytes]) -> IO[bytes]:
     """The tar inside, whatever it is compressed with."""
-    head = file.read(6)
+    head = file.read(HEAD_BYTES)
     file.seek(0)
+    if head.startswith(b"ustar", 257):  # It starts with any name, even "BZh".
+        return file
     if head[:2] == b"\x1f\x8b":
         return gzip.open(file)  # type: ignore[return-value]
     if head[:3] == b"BZh":
         return bz2.open(file)  # type: ignore[return-value]
-    if head == b"\xfd7zXZ\0":
+    if head[:6] == b"\xfd7zXZ\0":
         return lzma.open(file)
     return file
 

@@ -14,6 +14,8 @@ import re
 import subprocess
 from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
+from basics import denied
+
 from ..results import memo
 from .archives import Broken
 from .attempt import COMMIT, TAG, Attempt
@@ -64,7 +66,7 @@ def remembering(path: pathlib.Path) -> Iterator[None]:
 def _state(clone: pathlib.Path) -> str:
     """Every ref, which determines all commits; "" if they are unknown."""
     top = clone / ".git"
-    if not (top / "refs").is_dir() or (top / "reftable").exists():
+    if not os.path.isdir(top / "refs") or (top / "reftable").exists():
         return ""
     paths = [top / "HEAD", top / "packed-refs", top / "shallow",
              *sorted(top.glob("refs/**/*"))]
@@ -87,7 +89,10 @@ def _ask(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
 
 def commits(clone: pathlib.Path) -> Tuple[Attempt, ...]:
     """The history of the checked-out branch, newest first."""
-    if not any(clone.glob(".git/objects/*/*")):
+    objects = clone / ".git/objects"
+    is_empty = (clone / ".git").is_dir() and not (
+        denied.unreadable(objects) or any(objects.glob("*/*")))
+    if is_empty:
         return ()
     try:
         listed = _ask(clone, "rev-list", "--first-parent", "--timestamp",

@@ -251,6 +251,21 @@ class Clones(WithIntake):
             self.do("d --lab rpc", None)
             self.assertEqual(self.finals(), [final])
 
+    def test_a_worktree_and_a_submodule_have_a_history(self):
+        for day, score in (1, 4), (3, 10):
+            self.commit("ann", day, score)
+        subprocess.run(
+            "mv d/ann source; git -C source worktree add -q ../d/ann; "
+            "git clone -q --separate-git-dir=modules source d/bob",
+            shell=True, check=True)
+        self.write("t.csv", "id,submitted\nann,2026-10-01 10:00\n"
+                            "bob,2026-10-01 10:00\n")
+        self.do("d --lab rpc --roster t.csv", None)
+        self.assertEqual(self.finals(), ["4", "4"])
+        shutil.rmtree("modules")
+        self.assertIn("git finds no commit", self.do("d --lab rpc", 1))
+        self.assertEqual(self.finals(), ["4", ""])
+
     def test_classroom_50_gives_commits_times_and_partners(self):
         rows = []
         for day, score in (1, 4), (2, 6), (9, 10):

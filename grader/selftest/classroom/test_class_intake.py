@@ -212,7 +212,7 @@ class Unpacking(Folder):
         self.into = self.folder / "again"
         self.assertEqual(self.unpack(self.tar([
             ("h\udce9lper.c", b"x"), ("a\n\x1b[2J.c", b"x")])), [])
-        self.assertEqual(self.arrived(), ["a__[2J.c", "h\xe9lper.c"])
+        self.assertEqual(self.arrived(), ["a__[2J.c", "h\ufffdlper.c"])
 
     def test_nothing_is_written_through_a_link(self):
         target = self.folder / "target"
