@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import fnmatch
 import pathlib
-from typing import Dict, List, Optional, Sequence, Set
+from typing import Dict, List, Optional, Sequence, Set, Tuple
 
 from basics import step_names
 
@@ -85,8 +85,9 @@ def read(wanted: Assignment, tests: Sequence[Test], public: Sequence[Test]
     all of the lab's public tests."""
     in_parts = {test._listed_name for test in public
                 if not wanted.parts or test.part in wanted.parts}
-    points: Dict[str, int] = {}
     known = released.test_names(wanted.name)
+    points: Dict[str, int] = {}
+    totals: List[Tuple[int, List[Test]]] = []  # of parts and optional steps
     for pattern, number in wanted.points.items():
         short = pattern.removeprefix(f"{wanted.name}/")
         if short in known and short not in in_parts and \
@@ -95,19 +96,29 @@ def read(wanted: Assignment, tests: Sequence[Test], public: Sequence[Test]
         found = matching("points", pattern, wanted.name, tests)
         # A worked exercise gets points only if nothing else matches.
         found = [test for test in found if test.points] or found
-        twice = [test.name for test in found if test.name in points]
-        if twice:
-            raise ValueError(f"points: '{twice[0]}' is set twice")
-        if short not in (found[0].part, optional_step(found[0])):
-            points.update((test.name, number) for test in found)
-        elif number < len(found):  # A later kit may have added tests.
-            ages = [*known, *(test.name for test in found)]
-            found.sort(key=lambda test: ages.index(test.name))
-            points.update((test.name, int(rank < number))
-                          for rank, test in enumerate(found))
+        if short in (found[0].part, optional_step(found[0])):
+            totals.append((number, found))
         else:
-            points.update(_shares(number, found))
+            _add(points, {test.name: number for test in found})
+    # A stored file may name a test that has since moved into a part.
+    named = set(points)
+    for total, found in totals:
+        others = [test for test in found if test.name not in named]
+        if total < len(others):  # The part may have gained tests.
+            ages = [*known, *(test.name for test in others)]
+            others.sort(key=lambda test: ages.index(test.name))
+            _add(points, {test.name: int(rank < total)
+                          for rank, test in enumerate(others)})
+        elif others:
+            _add(points, _shares(total, others))
     return points
+
+
+def _add(points: Dict[str, int], more: Dict[str, int]) -> None:
+    for name in more:
+        if name in points:
+            raise ValueError(f"points: '{name}' is set twice")
+    points.update(more)
 
 
 def _shares(total: int, tests: Sequence[Test]) -> Dict[str, int]:
