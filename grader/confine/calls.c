@@ -10,6 +10,8 @@
 
 #include "calls.h"
 
+#include <fcntl.h>
+#include <netinet/in.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -26,6 +28,9 @@
 #endif
 #ifndef SYS_clone3
 #define SYS_clone3 435
+#endif
+#ifndef SYS_openat2
+#define SYS_openat2 437
 #endif
 
 /* What administers the machine, or reaches into other processes. */
@@ -69,6 +74,15 @@ static const struct filter_rule nobodys[] = {
     ABSENT(io_uring_setup),
     ABSENT(io_uring_enter),
     ABSENT(io_uring_register),
+    /* Before version 3, Landlock lets these empty a file that is read-only. */
+    REFUSED(truncate),
+    REFUSED_IF(openat, 3, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC),
+    REFUSED_IF(openat, 3, O_ACCMODE | O_TRUNC, O_ACCMODE | O_TRUNC),
+#ifdef SYS_open
+    REFUSED_IF(open, 2, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC),
+    REFUSED_IF(open, 2, O_ACCMODE | O_TRUNC, O_ACCMODE | O_TRUNC),
+#endif
+    ABSENT(openat2), /* Its flags are behind a pointer. */
 #ifdef SYS_iopl
     REFUSED(iopl),
     REFUSED(ioperm),
@@ -88,9 +102,18 @@ static const struct filter_rule no_nodes[] = {
     TRAPPED(fork),
     TRAPPED(vfork),
 #endif
+    /* Only TCP. Of the protocols that pass, a stream accepts just 0 and TCP. */
+    REFUSED_UNLESS(socket, 2, ~(uint32_t)(SOCK_CLOEXEC | SOCK_NONBLOCK),
+                   SOCK_STREAM),
+    REFUSED_UNLESS(socket, 3, ~(uint32_t)IPPROTO_TCP, 0),
     ALLOWED_IF(socket, 1, UINT32_MAX, AF_INET),
     ALLOWED_IF(socket, 1, UINT32_MAX, AF_INET6),
     REFUSED(socket),
+    REFUSED(socketpair),
+    /* These would connect without Landlock's check of the port. */
+    REFUSED_IF(sendto, 4, MSG_FASTOPEN, MSG_FASTOPEN),
+    REFUSED_IF(sendmsg, 3, MSG_FASTOPEN, MSG_FASTOPEN),
+    REFUSED_IF(sendmmsg, 4, MSG_FASTOPEN, MSG_FASTOPEN),
     TRAPPED(shmget),
     TRAPPED(shmat),
     TRAPPED(semget),
@@ -135,5 +158,10 @@ int calls_of_node(void)
 
 int calls_of_tool(void)
 {
-    return install(nobodys, sizeof(nobodys) / sizeof(nobodys[0]));
+    const size_t count = sizeof(nobodys) / sizeof(nobodys[0]);
+    struct filter_rule all[FILTER_MAX_RULES];
+
+    memcpy(all, nobodys, sizeof(nobodys));
+    all[count] = (struct filter_rule)REFUSED(socket);
+    return install(all, count + 1);
 }

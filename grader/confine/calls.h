@@ -9,7 +9,7 @@
  * another's memory, no socket but TCP. 0, or -1 and errno. */
 int calls_of_node(void);
 
-/* For a compiler or the simulator: all but what administers the machine. */
+/* For a compiler or the simulator: no network, and nothing that administers the machine. */
 int calls_of_tool(void);
 
 #endif

@@ -85,7 +85,9 @@ struct fence fence_new(bool has_files, bool has_ports)
                    : fence.abi >= FENCE_PORTS_ABI ? 2 * sizeof(uint64_t)
                                                   : sizeof(uint64_t);
 
-    if (fence.abi > 0 && (set.files | set.ports | set.scoped) != 0)
+    fence.is_needed = fence.abi > 0 &&
+                      (set.files | set.ports | set.scoped) != 0;
+    if (fence.is_needed)
         fence.fd = (int)syscall(SYS_landlock_create_ruleset, &set, known, 0);
     return fence;
 }

@@ -21,8 +21,9 @@
 enum fence_port { FENCE_BIND, FENCE_CONNECT };
 
 struct fence {
-    int fd;  /* the kernel's; -1: there is none */
-    int abi; /* what the kernel knows; 0: nothing */
+    int fd;         /* the kernel's; -1: there is none */
+    int abi;        /* what the kernel knows; 0: nothing */
+    bool is_needed; /* this version can restrict something that was asked for */
 };
 
 /* What the kernel knows of Landlock: a version, or 0. */

@@ -64,7 +64,8 @@ static size_t add_rule(struct sock_filter *at, const struct filter_rule *rule)
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t)rule->call, 0, 5),
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, low),
         BPF_STMT(BPF_ALU | BPF_AND | BPF_K, rule->mask),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, rule->value, 0, 1),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, rule->value, rule->is_negated,
+                 !rule->is_negated),
         RETURN(word_of(rule->verdict)),
         LOAD(nr),
     };

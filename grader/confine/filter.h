@@ -34,28 +34,37 @@ struct filter_rule {
     enum filter_verdict verdict; /* if the call is made, and ... */
     int argument;                /* ... this one, from 1; 0: whatever it has */
     uint32_t mask;               /* ... has, of these bits, */
-    uint32_t value;              /* ... exactly these */
+    uint32_t value;              /* ... exactly these, */
+    bool is_negated;             /* or, with this, any others */
 };
 
-#define ALLOWED(name)                     \
-    {                                     \
-        SYS_##name, FILTER_ALLOW, 0, 0, 0 \
+#define ALLOWED(name)                            \
+    {                                            \
+        SYS_##name, FILTER_ALLOW, 0, 0, 0, false \
     }
-#define REFUSED(name)                      \
-    {                                      \
-        SYS_##name, FILTER_REFUSE, 0, 0, 0 \
+#define REFUSED(name)                             \
+    {                                             \
+        SYS_##name, FILTER_REFUSE, 0, 0, 0, false \
     }
-#define TRAPPED(name)                    \
-    {                                    \
-        SYS_##name, FILTER_TRAP, 0, 0, 0 \
+#define TRAPPED(name)                           \
+    {                                           \
+        SYS_##name, FILTER_TRAP, 0, 0, 0, false \
     }
-#define ABSENT(name)                       \
-    {                                      \
-        SYS_##name, FILTER_ABSENT, 0, 0, 0 \
+#define ABSENT(name)                              \
+    {                                             \
+        SYS_##name, FILTER_ABSENT, 0, 0, 0, false \
     }
-#define ALLOWED_IF(name, argument, mask, value)         \
-    {                                                   \
-        SYS_##name, FILTER_ALLOW, argument, mask, value \
+#define ALLOWED_IF(name, argument, mask, value)                \
+    {                                                          \
+        SYS_##name, FILTER_ALLOW, argument, mask, value, false \
+    }
+#define REFUSED_IF(name, argument, mask, value)                 \
+    {                                                           \
+        SYS_##name, FILTER_REFUSE, argument, mask, value, false \
+    }
+#define REFUSED_UNLESS(name, argument, mask, value)            \
+    {                                                          \
+        SYS_##name, FILTER_REFUSE, argument, mask, value, true \
     }
 
 /* Whether this system and this processor can filter. */

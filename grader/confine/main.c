@@ -133,7 +133,7 @@ static void close_others(void)
 static void build_fence(const struct order *order, struct fence *fence)
 {
     *fence = fence_new(order->has_files, order->has_ports);
-    if (fence->fd < 0 && fence->abi > 0)
+    if (fence->fd < 0 && fence->is_needed)
         fail("cannot create the Landlock rules", "");
     for (size_t i = 0; i < order->count; i++) {
         const char *name = order->places[i].name;

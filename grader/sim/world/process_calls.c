@@ -67,8 +67,8 @@ static const struct filter_rule always[] = {
 
 /* Harmless uses of calls that otherwise stop the node. */
 static const struct filter_rule harmless[] = {
-    {SYS_prlimit64, FILTER_ABSENT, 3, UINT32_MAX, 0}, /* getrlimit() */
-    {SYS_prctl, FILTER_ABSENT, 1, UINT32_MAX, NAME_A_MAPPING},
+    {SYS_prlimit64, FILTER_ABSENT, 3, UINT32_MAX, 0, false}, /* getrlimit() */
+    {SYS_prctl, FILTER_ABSENT, 1, UINT32_MAX, NAME_A_MAPPING, false},
 };
 
 /* To load a shared object: the loader reads, and nobody writes. */
@@ -111,7 +111,8 @@ static size_t add_traps(struct filter_rule *all, size_t count)
 {
     for (int call = 0; call < MAX_CALL && count < FILTER_MAX_RULES; call++) {
         if (call_name(call) != NULL)
-            all[count++] = (struct filter_rule){call, FILTER_TRAP, 0, 0, 0};
+            all[count++] = (struct filter_rule){call, FILTER_TRAP, 0,
+                                                0,    0,           false};
     }
     return count;
 }
