@@ -202,7 +202,7 @@ class ProxyLifeTest(ProxyCase):
         good = ["--control", "x", "--node", "1=127.0.0.1:1,127.0.0.1:2"]
         for words, part in [
                 ([], "required"), (["--control"], "needs a value"),
-                (["--frob", "1"], "unknown option"), (["--seed", "x"], "number"),
+                (["--frob", "1"], "unknown option"), (["--cluster", "x"], "number"),
                 (good + ["--node", "1=127.0.0.1:3,127.0.0.1:4"], "twice"),
                 (["--node", "1=127.0.0.1:3"], "ID=LISTEN,TARGET"),
                 (["--node", "1=127.0.0.1,127.0.0.1:4"], "host:port"),

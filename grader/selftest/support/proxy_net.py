@@ -113,8 +113,7 @@ class Net:
             self.watch()
 
     def _launch(self, count: int, seed: int) -> bool:
-        words = [PROXY, "--control", self.path, "--seed", str(seed),
-                 "--cluster", str(CLUSTER)]
+        words = [PROXY, "--control", self.path, "--cluster", str(CLUSTER)]
         for node in range(1, count + 1):
             if node not in self.targets:
                 target = socket.create_server(("127.0.0.1", 0))
@@ -124,7 +123,8 @@ class Net:
             port = self.targets[node].getsockname()[1]
             words += ["--node", f"{node}=127.0.0.1:{self.ports[node]},"
                                 f"127.0.0.1:{port}"]
-        self.process = subprocess.Popen(words, stdout=subprocess.PIPE)
+        self.process = subprocess.Popen(words, stdout=subprocess.PIPE,
+                                        env={**os.environ, "CONCLAVE_SEED": str(seed)})
         assert self.process.stdout is not None
         if self.process.stdout.readline() == b"ready\n":
             return True
