@@ -1,0 +1,36 @@
+"""The secret of a results directory that is graded without the course's.
+
+Students can tune their code to the public seeds, so new results get a secret
+of their own. Results that were graded with other seeds keep those.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import secrets
+from typing import Optional
+
+from ..common.trouble import Trouble
+from . import owner, store
+
+
+def find(results: pathlib.Path) -> Optional[pathlib.Path]:
+    path = results / store.OWN_SECRET
+    return path if path.is_file() else None
+
+
+def create_if_new(results: pathlib.Path) -> Optional[pathlib.Path]:
+    """Parts that start together get the same secret. Raises Trouble."""
+    path = results / store.OWN_SECRET
+    store.create(results)
+    with store.locked(results, "class"):
+        if not path.exists():
+            graded = owner.latest(results)
+            if graded is None:
+                store.write_text(path, secrets.token_urlsafe(32) + "\n")
+            elif "own secret" in str(graded.meta.get("options")):
+                raise Trouble(
+                    f"{results} was graded with {path}, which is missing. "
+                    "Restore that file, or change the seeds with --secret FILE"
+                )
+    return find(results)
