@@ -231,11 +231,11 @@ def close(root: pathlib.Path = ROOT) -> List[str]:
 def _command(top: pathlib.Path, path: pathlib.Path, labs: Sequence[str],
              settings: Settings, root: pathlib.Path) -> List[str]:
     secret = root / SECRET
-    kind = ["--official", "--secret", str(secret), "--allow-weak-sandbox"] \
+    kind = ["--official", "--secret", str(secret)] \
         if secret.is_file() else ["--processes", "--sandbox", "auto"]
     return [sys.executable, "-B", str(root / "grader" / "grade"),
             *labs, "--submission", str(top), *settings.options(),
-            *kind, *settings.words, "--json", str(path)]
+            *kind, "--allow-weak-sandbox", *settings.words, "--json", str(path)]
 
 
 def _grade(command: Sequence[str], root: pathlib.Path, limit: _Time) -> str:

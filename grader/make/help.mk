@@ -21,6 +21,9 @@ endif
 	@echo
 	@echo 'FLAVOUR=release|debug|asan   how to compile (default: release)'
 	@echo 'SUBMISSION=DIR               the code to grade; labs is your own'
+ifneq ($(wildcard solution),)
+	@echo 'TRUST=1                      run that code without a sandbox'
+endif
 	@echo 'ARGS="..."                   arguments for grader/grade; try --help'
 	@echo 'V=1                          print every command'
 	@echo

@@ -37,6 +37,11 @@ ifneq ($(filter command override,$(origin COURSE)),)
 export CONCLAVE_COURSE := $(if $(filter-out /%,$(firstword $(COURSE))),$(CURDIR)/)$(COURSE)
 endif
 
+# Code that may be a student's runs without a sandbox (docs/sandbox.md).
+ifeq ($(origin TRUST) $(TRUST),command line 1)
+export CONCLAVE_TRUST := 1
+endif
+
 # These words are common names: where a machine's environment has them, they mean
 # something else.
 $(foreach word,CHECKS CONNECT DATA DIR FROM GUIDANCE NAME NODES PORT REFERENCE SEED SLOW TASK TEST,$(if \

@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from typing import Optional, Tuple
 
 from ..common import archive, cpus, surroundings
-from ..course import course_file, official
+from ..course import course_file, official, trust
 from ..course.course_file import CourseFile
 from ..course.results import BOTH
 from ..engine import policy
 from ..engine.policy import Feature, When
-from ..processes.sandbox import AUTO, LIMITS, NONE
+from ..processes.sandbox import AUTO, NONE
 from . import upload
 from .options import UsageError
 
@@ -33,6 +33,7 @@ class Code:
     flag: str = ""  # how a replay command names the folder
     is_archive: bool = False  # It was unpacked from an archive.
     error: str = ""  # why it cannot be graded; --list works anyway
+    is_untrusted: bool = False  # It may be a student's, and needs a sandbox.
 
     def require(self) -> None:
         if self.error:
@@ -123,11 +124,7 @@ def open_code(options: argparse.Namespace) -> Code:
     # The grader reads one lab's C files in place.
     is_upload = upload.is_upload(folder) and not any(folder.glob("*.c"))
     if is_upload:
-        folder = upload.unpack(
-            folder,
-            [*options.labs, options.replay or ""],
-            options.allow_weak_sandbox or options.sandbox in (NONE, LIMITS),
-        )
+        folder = upload.unpack(folder, [*options.labs, options.replay or ""])
     error = ""
     if not folder.is_dir():
         error = f"--submission: there is no directory or archive {folder}"
@@ -136,11 +133,12 @@ def open_code(options: argparse.Namespace) -> Code:
         f" --submission {shlex.quote(str(folder))}",
         is_upload or archive.is_untrusted(folder),
         error,
+        trust.is_untrusted(folder),
     )
 
 
 def sandbox_for(options: argparse.Namespace, code: Code) -> str:
-    default = AUTO if options.official or code.is_archive else NONE
+    default = AUTO if options.official or code.is_untrusted else NONE
     return options.sandbox or default
 
 
@@ -170,7 +168,7 @@ def resolve(options: argparse.Namespace, code: Code) -> Settings:
             When.HISTORY: options.history,
             When.HIDDEN: hidden,
             When.CLASS: options.for_class,
-            When.ARCHIVE: code.is_archive,
+            When.ARCHIVE: code.is_archive or code.is_untrusted,
             When.COURSE_SEEDS: secret or published,
             When.RESULT_FILES: options.json or options.junit or options.html,
             When.GRADESCOPE: options.gradescope,

@@ -16,6 +16,7 @@ from ..course.spec import REAL
 from ..engine import reuse
 from ..engine.policy import Feature
 from ..engine.order import Order
+from ..processes.sandbox import LIMITS, NONE
 from ..submissions.build import build_word
 from . import selected_tests, names
 from .selected_tests import Selection
@@ -83,6 +84,9 @@ def make_order(
         official=settings.official,
         sandbox=settings.sandbox,
         allow_weak=settings.allow_weak_sandbox,
+        # Naming a weak level says that the code is trusted.
+        is_untrusted=settings.code.is_untrusted
+        and settings.sandbox not in (NONE, LIMITS),
         reuse=_reuse(settings),
         memory=failures.memory if remembers_failures(settings) else None,
         json=settings.json,

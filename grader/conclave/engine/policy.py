@@ -26,7 +26,7 @@ class When(enum.Enum):
     # An Order does not record the following, so the engine's features must
     # not depend on them.
     CLASS = enum.auto()  # Class grading has started this grade.
-    ARCHIVE = enum.auto()  # The code is from a submitted archive.
+    ARCHIVE = enum.auto()  # The code is an archive's, or a student's.
     COURSE_SEEDS = enum.auto()  # The seeds are secret or published.
     RESULT_FILES = enum.auto()  # --json, --junit or --html
     GRADESCOPE = enum.auto()

@@ -11,7 +11,7 @@ from typing import List, Optional, Sequence
 from ..common import surroundings
 from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
-from ..course import discover
+from ..course import discover, trust
 from ..course.deadline_names import lab_argument
 from ..course.spec import SIM
 from ..reports.report import Report
@@ -63,6 +63,7 @@ def main(words: Optional[Sequence[str]] = None) -> int:
     file = options.file or ROOT / pack.FOLDER / f"{options.part}.py"
     report = Report()
     try:
+        trust.require(file)
         with tempfile.TemporaryDirectory(prefix="cv-run-") as folder:
             report.live("building the simulator")
             tools = Builder(ROOT, pathlib.Path(folder)).tools([SIM])

@@ -12,7 +12,7 @@ import signal
 import tempfile
 from typing import Callable
 
-from ..course import discover
+from ..course import discover, trust
 from ..course.results import ON_REFERENCE, OWN
 from ..course.spec import SIM
 from ..diagnosis import valgrind
@@ -28,6 +28,8 @@ _NICENESS = 10  # The student's editor comes first.
 def build(root: pathlib.Path, directory: pathlib.Path, name: str,
           on_step: Callable[[str], None]) -> None:
     """The simulator, the lab's node, and their memory-checking builds."""
+    if trust.is_untrusted(directory):
+        return  # Its checks compile it in the sandbox.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     os.nice(_NICENESS)
     labs = {one.lab.name: one.lab

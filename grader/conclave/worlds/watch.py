@@ -28,13 +28,22 @@ _LOOK_S = 0.05
 _LOOKS_A_DISK = 10        # looks at memory for one at the disk
 
 
+def memory_limit(sanitized: bool) -> int:
+    wrapped = sanitized or bool(os.environ.get("NODE_WRAPPER"))
+    return MEMORY_BYTES * (_WITH_SANITIZER if wrapped else 1)
+
+
+def stop_if_above(node: "RealNode", memory_bytes: int) -> None:
+    if reaper.resident_bytes(node.process.inner_pid()) > memory_bytes:
+        node.process.stop_over(f"asked for more than {memory_bytes // MB} MB of memory")
+
+
 class Watch:
     """Looks at the nodes of a test, and stops those that take too much."""
 
     def __init__(self, nodes: "Dict[int, RealNode]", sanitized: bool):
         self._nodes = nodes
-        wrapped = sanitized or bool(os.environ.get("NODE_WRAPPER"))
-        self._memory = MEMORY_BYTES * (_WITH_SANITIZER if wrapped else 1)
+        self._memory = memory_limit(sanitized)
         self._guard: Callable[[], None] = lambda: None
         self._task: "Optional[asyncio.Task[None]]" = None
         self._waited_s: Dict[int, float] = {}  # for a processor, by pid
@@ -90,10 +99,7 @@ class Watch:
         set_pace(1.0 - longest_s / passed_s)
 
     def _look(self, node: "RealNode", at_disk: bool) -> None:
-        used = reaper.resident_bytes(node.process.inner_pid())
-        if used > self._memory:
-            node.process.stop_over("asked for more than "
-                                   f"{self._memory // MB} MB of memory")
+        stop_if_above(node, self._memory)
         if not at_disk:
             return
         files, used = node.disk_use()

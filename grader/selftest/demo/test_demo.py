@@ -8,6 +8,7 @@ import pathlib
 import pty
 import re
 import select
+import shutil
 import signal
 import socket
 import struct
@@ -19,11 +20,21 @@ import time
 import unittest
 
 from conclave.common import ports
+from conclave.demo.cluster import BadFolder, Folder
 from demo_driver import (LIMIT_S, OVER, ROOT, Bare, Demo, Writer,
                          command, environment)
 
 SLOW = 27
 REFERENCE = (ROOT / "solution" / "5-kv").is_dir()
+LEAK = """#include <stdlib.h>
+static void leak(void *unused)
+{
+    await_sleep(500);
+    volatile char *bytes = malloc(520 << 20);
+    for (int at = 0; at < 520 << 20; at += 4096)
+        bytes[at] = 1;
+}
+"""
 
 
 @unittest.skipUnless(REFERENCE, "solution/5-kv is missing")
@@ -249,6 +260,31 @@ class Drive(unittest.TestCase):
         demo.until("files that are not from a demo")
         self.assertEqual(demo.process.wait(LIMIT_S), 2)
         self.assertEqual((self.data / "thesis.txt").read_text(), "precious")
+
+    def test_a_new_demo_deletes_only_the_files_of_the_last(self):
+        folder = Folder(self.data)
+        self.addCleanup(folder.close)
+        self.data.mkdir()
+        (self.data / "demo.json").write_text('{"of": "another program"}')
+        self.assertRaises(BadFolder, folder.empty, 3, 1)
+        (self.data / "demo.json").unlink()
+        folder.empty(3, 1)
+        for name in "node-1/log", "node-notes/text", "programs/mine.c":
+            (self.data / name).parent.mkdir()
+            (self.data / name).touch()
+        folder.empty(3, 2)
+        self.assertCountEqual([path.parent.name for path in self.data.glob("*/*")],
+                              ["node-notes", "programs"])
+
+    def test_a_node_is_stopped_at_the_graders_memory_limit(self):
+        labs = self.data.with_name("labs")
+        for lab in "1-rpc", "2-election":
+            shutil.copytree(ROOT / "solution" / lab, labs / lab)
+        source, start = labs / "2-election/election.c", "void election_start(void)\n{\n"
+        source.write_text(source.read_text().replace(
+            start, f'{LEAK}{start}    co_spawn("leak", leak, NULL);\n'))
+        demo = self.demo("--lab", "election", "--nodes", "1", "--submission", labs)
+        demo.until("asked for more than 512 MB")
 
     def test_nonsense_is_answered_by_a_sentence(self):
         taken = socket.create_server(("127.0.0.1", 0))

@@ -13,8 +13,8 @@ from conclave import cli
 from conclave.command import upload
 from conclave.common import archive
 from conclave.common.failure import GraderError
+from conclave.course import trust
 from conclave.learn import main as learn
-from conclave.submissions.build import Builder
 from paths import ROOT
 
 FILES = {
@@ -86,9 +86,9 @@ class Archives(unittest.TestCase):
         first = order(self.pack(FILES))
         self.assertEqual((first.sandbox, order(first.folder).sandbox),
                          ("auto", "auto"))
+        self.assertTrue(first.is_untrusted)
         self.assertFalse(
-            archive.is_untrusted(
-                order(self.pack(FILES), "--sandbox", "none").folder))
+            order(self.pack(FILES), "--sandbox", "none").is_untrusted)
 
     def test_the_staff_open_what_class_grading_accepts(self):
         name, code = next(iter(FILES.items()))
@@ -120,9 +120,8 @@ class Archives(unittest.TestCase):
         self.assertEqual(archive.files_in(folder), FILES)
 
     def test_no_command_builds_it_without_a_sandbox(self):
-        submission = mock.Mock(folder=self.unpack(FILES))
         with self.assertRaisesRegex(GraderError, "only in a sandbox"):
-            Builder(ROOT, self.top).node(None, {}, submission, "own")
+            trust.require(self.unpack(FILES))
 
     def test_learn_starts_in_the_lab_that_the_student_works_on(self):
         progress = (session := learn.start(self.pack(FILES))).progress
