@@ -91,7 +91,8 @@ class GeneratedDeadlines(unittest.TestCase):
             subprocess.run(
                 ["grader/grade", "--deadline", title, "--submission",
                  top / "labs", "--hidden", "solution/hidden", "--world=sim",
-                 "--seeds=5%", "--no-memory-checks", "--json", top / "json"],
+                 "--seeds=5%", "--no-memory-checks", "--json", top / "json",
+                 "--sandbox=none"],
                 cwd=ROOT, stdout=subprocess.DEVNULL,
                 env={**os.environ, "CONCLAVE_COURSE": str(top / "course.ini")})
             return json.loads((top / "json").read_text())["score"]

@@ -94,7 +94,7 @@ class Parts(unittest.TestCase):
         graded = subprocess.run(
             [ROOT / "grader/grade", last.lab, f"--submission={labs}",
              f"--hidden={ROOT}/solution/hidden", f"--json={work}/result.json",
-             "--world=sim", "--no-memory-checks",
+             "--world=sim", "--no-memory-checks", "--sandbox=none",
              *([] if IS_FULL else ["--seeds=1"])],
             env={**os.environ, "CONCLAVE_COURSE": f"{work}/course.ini"},
             text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
