@@ -1,53 +1,49 @@
-"""CSV that comes back as it was: only the cells that are set change.
+"""Tables: CSV files and .xlsx workbooks.
 
     sheet = Sheet(path)
     at = sheet.header(("Student",), ("ID",))   the row that names its columns
     sheet.rows[at + 1].set(3, "7.5")
     sheet.data()
 
-The raw text of every cell is kept, quotes and line ends included, so that what
-another program wrote is what it reads again. Spreadsheets save commas, semicolons
-or tabs, in the encoding of the country, and people put a title above the header.
+Spreadsheets save commas, semicolons or tabs, and people put a title above the
+header. Empty rows are dropped.
 """
 
 from __future__ import annotations
 
+import csv
 import functools
-import itertools
+import io
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import List, Optional, Sequence
+from typing import Iterator, List, Optional, Sequence
 
 from basics import denied
 
 from . import workbook
-from .decoded import ERRORS, decode
+from .decoded import decode
 from .trouble import Trouble
 from .workbook import MAX_BYTES, MAX_CELLS, MAX_COLUMNS, MAX_ROWS
 
 BOM = "\ufeff"
+MAX_LINES = 2_000_000  # A spreadsheet may save a million empty rows.
 _SIGNS = ",;\t|"
 _LOOKED_AT = 40   # rows in which a header may be
-_SAID = re.compile(r'\ufeff?"?sep=(.)"?\r?\n', re.IGNORECASE)
+_SAID = re.compile(r'"?sep=(.)"?\r?\n', re.IGNORECASE)
 _NUMBER = re.compile(r"-?\d+(?P<sign>[.,])\d{1,2}")
 
 
 @dataclass
 class Row:
-    """Cells as they were written, and the line end behind them."""
-
     cells: List[str]
-    end: str
-    comma: str = ","
+    line: int = 0  # where it starts, as an editor shows it
 
     def value(self, column: int) -> str:
         """What a cell says; "" beyond the end."""
         if column >= len(self.cells) or column < 0:
             return ""
-        raw = self.cells[column].lstrip(BOM)
-        if len(raw) >= 2 and raw[0] == raw[-1] == '"':
-            raw = raw[1:-1].replace('""', '"')
+        raw = self.cells[column]
         if "_x000" in raw:  # Excel's line break, which converters pass on
             raw = re.sub("_x000[9AD]_", " ", raw)
         return raw.strip()
@@ -59,13 +55,13 @@ class Row:
     def set(self, column: int, text: str) -> None:
         """Sets a cell."""
         self.cells += [""] * (column + 1 - len(self.cells))
-        self.cells[column] = quoted(text, self.comma)
+        self.cells[column] = text
 
 
 class Sheet:
     """A whole file."""
 
-    def __init__(self, path: pathlib.Path, encoding: str = ""):
+    def __init__(self, path: pathlib.Path, encoding: Optional[str] = None):
         self.path = path
         try:
             with open(path, "rb") as file:
@@ -81,64 +77,56 @@ class Sheet:
             raise Trouble(f"{path} is an old or password-protected Excel "
                           "workbook; save it as .xlsx or as 'CSV UTF-8'")
         self.sheet_names: List[str] = []  # of a workbook
+        self.text, self.comma = "", ","
         if data.startswith(b"PK\x03\x04"):
-            rows, self.sheet_names = workbook.read(data, str(path))
-            encoding, data = "utf-8", "".join(
-                ",".join(map(quoted, row)) + "\n" * (after - number)
-                for (number, row), (after, _) in zip(rows, rows[1:])
-            ).encode("utf-8", "replace")
-        try:
-            self.decoded = decode(data, encoding)
-        except (LookupError, UnicodeDecodeError):
-            raise Trouble(f"{path} cannot be decoded as {encoding}; check "
-                          "--encoding") from None
-        text = self.decoded.text
-        said = _SAID.match(text)
-        self.comma = "," if self.sheet_names else \
-            said[1] if said else _comma(text)
-        self.rows = self._parse(text)
-        if not any(any(row.values) for row in self.rows):
+            numbered, self.sheet_names = workbook.read(data, str(path))
+            rows = (Row(cells, number) for number, cells in numbered)
+        else:
+            self.text = decode(data, path, encoding)
+            said = _SAID.match(self.text)
+            self.comma = said[1] if said else _comma(self.text)
+            rows = self._parse()
+        # Without the mark, Excel would take UTF-8 for the former encoding.
+        self.mark = "" if self.text.encode() == data else BOM
+        self.rows = self._within_limits(rows)
+        if not self.rows:
             raise Trouble(f"{path} is empty")
 
-    def _parse(self, text: str) -> List[Row]:
-        sign = re.escape(self.comma)
-        cell = re.compile(
-            rf'\ufeff?"[^"]*(?:""[^"]*)*"[^{sign}\r\n]*|[^{sign}\r\n]*')
-        # Sheets save up to a million empty rows. They become one line end.
-        ends = re.compile(rf"[\r\n](?:[{sign} \r\n]*[\r\n])?|")
-        rows: List[Row] = []
-        cells: List[str] = []
-        at = count = 0
-        while at < len(text):
-            count += 1
-            if count > MAX_CELLS or len(rows) >= MAX_ROWS or \
-                    len(cells) >= MAX_COLUMNS:
-                raise workbook.too_large(str(self.path), *(
-                    (MAX_CELLS, "cells") if count > MAX_CELLS else
-                    (MAX_COLUMNS, "columns") if cells else (MAX_ROWS, "rows")))
-            found = cell.match(text, at)
-            assert found is not None
-            if found.group().lstrip(BOM).startswith('"') and \
-                    found.group().count('"') % 2:
-                raise Trouble(f"{self.path}: the quote in line "
-                              f"{text.count(chr(10), 0, at) + 1} is never "
-                              "closed")
-            cells.append(found.group())
-            at = found.end()
-            if text[at:at + 1] == self.comma:
-                at += 1
-                if at == len(text):
-                    cells.append("")
-                continue
-            found = ends.match(text, at)
-            assert found is not None
-            end = found.group()
-            at += len(end)
-            rows.append(Row(cells, end, self.comma))
-            cells = []
-        if cells:
-            rows.append(Row(cells, "", self.comma))
-        return rows
+    def _parse(self) -> Iterator[Row]:
+        csv.field_size_limit(MAX_BYTES)
+        file = io.StringIO(self.text + "\n", newline="")
+        reader = csv.reader(file, delimiter=self.comma)
+        line, start = 1, 0
+        for cells in reader:
+            if reader.line_num > MAX_LINES:
+                raise workbook.too_large(str(self.path), MAX_LINES, "lines")
+            content = "".join(cells)
+            if "\n" in content or "\r" in content:
+                self._check_quotes(self.text[start:file.tell()], line)
+            if content.strip():
+                yield Row(cells, line)
+            line, start = reader.line_num + 1, file.tell()
+
+    def _check_quotes(self, row: str, line: int) -> None:
+        """A stray quote would make one cell of the rows that follow it."""
+        try:
+            next(csv.reader([row], delimiter=self.comma, strict=True))
+        except csv.Error:
+            raise Trouble(f"{self.path}: the quote in line {line} is never "
+                          "closed") from None
+
+    def _within_limits(self, rows: Iterator[Row]) -> List[Row]:
+        found: List[Row] = []
+        cells = 0
+        for row in rows:
+            found.append(row)
+            cells += len(row.cells)
+            for count, most, unit in ((len(row.cells), MAX_COLUMNS, "columns"),
+                                      (len(found), MAX_ROWS, "rows"),
+                                      (cells, MAX_CELLS, "cells")):
+                if count > most:
+                    raise workbook.too_large(str(self.path), most, unit)
+        return found
 
     def header(self, *wanted: Sequence[str]) -> Optional[int]:
         """The first row that has, for each of these, one of its names. Titles and
@@ -159,22 +147,13 @@ class Sheet:
                  for found in [_NUMBER.fullmatch(one)] if found}
         return "," if signs == {","} else "."
 
-    def line(self, at: int) -> int:
-        """The number of a row's first line, as an editor shows it."""
-        return self._lines[at]
-
-    @functools.cached_property
-    def _lines(self) -> List[int]:
-        return list(itertools.accumulate(
-            ((row.end.count("\n") or row.end.count("\r"))
-             + sum(cell.count("\n") for cell in row.cells)
-             for row in self.rows), initial=1))
-
     def data(self) -> bytes:
-        """The file again."""
-        text = "".join(row.comma.join(row.cells) + row.end for row in self.rows)
-        return text.encode(self.decoded.name, "surrogatepass" if
-                           self.decoded.name.startswith("utf-16") else ERRORS)
+        """The file with its changes, in UTF-8."""
+        file = io.StringIO()
+        csv.writer(file, delimiter=self.comma,
+                   lineterminator="\r\n" if "\r" in self.text else "\n"
+                   ).writerows(row.cells for row in self.rows)
+        return (self.mark + file.getvalue()).encode()
 
 
 def _comma(text: str) -> str:
@@ -203,13 +182,6 @@ def table(rows: Sequence[Sequence[object]], comma: str = ",") -> str:
         f"{cell:.10g}".replace(".", ",") if comma == ";"
         and isinstance(cell, float) else cell for cell in row], comma)
         for row in rows)
-
-
-def quoted(text: str, comma: str = ",") -> str:
-    """A cell as it is written."""
-    if re.search(rf'["\r\n{re.escape(comma)}]', text):
-        return '"' + text.replace('"', '""') + '"'
-    return text
 
 
 def _quoted(cell: object) -> str:

@@ -39,8 +39,7 @@ def too_large(name: str, limit: int, what: str) -> Trouble:
 
 
 def read(data: bytes, name: str) -> Tuple[Rows, List[str]]:
-    """The rows of the first sheet, between two empty ones that mark its start
-    and its end, and the names of all sheets. Trouble."""
+    """The first sheet's numbered rows, and all sheets' names. Trouble."""
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             return _Workbook(archive, name).read()
@@ -122,10 +121,9 @@ class _Workbook:
                 raise too_large(self._name, MAX_CELLS, "cells")
             if size > MAX_BYTES:
                 raise too_large(self._name, MAX_BYTES >> 20, "MiB of text")
-            if cells:
+            if "".join(cells).strip():
                 rows.append((number, cells))
-        return ([(1, []), *rows, (number + 1, [])],
-                [one.get("name", "") for one in sheets])
+        return rows, [one.get("name", "") for one in sheets]
 
     def _row(self, row: Element) -> List[str]:
         cells: List[str] = []

@@ -44,11 +44,10 @@ def fill(roster: Roster, told: Class, request: Request, posted: Posted
         filled.warnings.append(notice(
             "above-maximum", "Moodle will reject grades above {:g}: {}", most,
             "; ".join(above)))
-    if sheet.comma != "," or sheet.decoded.name != "utf-8":
+    if sheet.comma != ",":
         filled.notes.append(
-            f"{roster.name} was saved with the separator '{sheet.comma}' and "
-            f"the encoding {sheet.decoded.name}; select both when you upload "
-            "the result, or use an unopened download")
+            f"{roster.name} was saved with the separator '{sheet.comma}'; "
+            "select it for the upload, or use an unopened download")
     filled.data = sheet.data()
     return filled
 

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import codecs
 import pathlib
 import re
 from typing import Dict, List, Sequence, Tuple
 
 from basics.lab_names import name_of
+from basics.text import NOT_UTF8, SAVE_AS_UTF8
 from conclave.course import hours_spent
 
-from ..common.decoded import ERRORS, decode
+from ..common.decoded import is_utf8
 from .entries import printable
 from .lab_of_file import Kit, is_backup
 
@@ -25,16 +27,8 @@ def is_blank(content: bytes, stage: str, kit: pathlib.Path) -> bool:
 
 
 def _lines(content: bytes) -> "set[str]":
-    text, _ = hours_spent.split(_utf8(content).decode("utf-8", "replace"))
+    text, _ = hours_spent.split(content.decode("utf-8-sig", "replace"))
     return {line.strip() for line in text.splitlines()} - {""}
-
-
-def _utf8(content: bytes) -> bytes:
-    text = decode(content).text.lstrip("\ufeff")
-    try:
-        return text.encode("utf-8", ERRORS)
-    except UnicodeEncodeError:
-        return text.encode("utf-8", "replace")
 
 
 def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
@@ -74,7 +68,10 @@ def find_or_blank(folder: pathlib.Path, stages: Sequence[str],
         best, *others = sorted(mine, key=lambda path: (
             path in blank, is_backup(path.relative_to(folder).parts),
             len(path.parts), path.name != NAME))
-        found[stage] = _utf8(best.read_bytes())
+        found[stage] = best.read_bytes().removeprefix(codecs.BOM_UTF8)
+        if not is_utf8(found[stage]):
+            notes.append(f"{_shown(best, folder)} {NOT_UTF8}, so it may look "
+                         f"garbled to the staff; {SAVE_AS_UTF8}")
         notes += [f"{_shown(path, folder)} was ignored: the answers in "
                   f"{_shown(best, folder)} were used" for path in others
                   if path not in blank

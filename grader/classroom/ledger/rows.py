@@ -72,7 +72,7 @@ def value(row: Row, name: str) -> object:
 
 def cell(text: object) -> str:
     """Text in the form in which it comes back from a CSV file."""
-    stored = sheet.Row([sheet.quoted(str(text or ""))], "").value(0)
+    stored = sheet.Row([str(text or "")]).value(0)
     return " ".join(stored.split()).lstrip("' ")
 
 

@@ -7,12 +7,12 @@ import datetime
 import itertools
 import pathlib
 import re
-from typing import (Collection, Dict, Iterable, Iterator, List, Optional,
-                    Tuple)
+from typing import Collection, Dict, Iterable, Iterator, List, Optional
 
 from conclave.common import times
 from conclave.course.course_file import Assignment, CourseFile
 
+from ..common.decoded import Formats
 from ..common.notice import about, notice
 from ..common.trouble import Trouble
 from ..results.store import Graded
@@ -160,15 +160,17 @@ def _about_own_free_days(plan: CourseFile, section: Assignment
             "most_free_days = {0:g}", own)
 
 
-def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
+def about_course(plan: CourseFile, formats: Formats = Formats(),
                  former: Iterable[people.Person] = ()) -> List[str]:
-    """Everything that can be checked before there are results. table_format
-    is --encoding and --dates, and former are the students who dropped."""
+    """Everything that can be checked before there are results. `former` are
+    the students who dropped."""
     found = [*about_sections(plan, plan.sections), *_about_deadlines(plan)]
     directory = None
     if plan.roster and plan.roster.is_file():
         try:
-            roster = people.read(plan.roster, *table_format)
+            roster = people.read(
+                plan.roster, formats.encoding_of(plan.roster.name),
+                formats.dates)
         except Trouble as error:  # --dates or --encoding may resolve it
             found.append(str(error))
         else:
@@ -189,7 +191,8 @@ def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
     for value in dict.fromkeys(section.partners for section
                                in plan.sections.values() or [plan]):
         if isinstance(value, pathlib.Path):
-            found += _about_teams(value, table_format[0], directory)
+            found += _about_teams(value, formats.encoding_of(value.name),
+                                  directory)
         elif directory is not None:
             found += _unknown(directory, itertools.chain(*value),
                               f"{_where(plan, '')}: partners")

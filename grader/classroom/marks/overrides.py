@@ -114,10 +114,11 @@ def check_keys(data: Mapping[str, Any], known: Sequence[str], where: str
                           f"{suggest(key, known)}")
 
 
-def read_overrides(path: pathlib.Path, name: str = "") -> List[Override]:
+def read_overrides(path: pathlib.Path, name: str = "", encoding: str = ""
+                   ) -> List[Override]:
     """name is what messages call the file. Trouble."""
     name = name or path.name
-    data = store.read_json(path, strict=True)
+    data = store.read_json(path, True, encoding)
     if not isinstance(data, list):
         raise Trouble(f"{name} must be a list of overrides: [{{...}}]")
     return [dataclasses.replace(_override(one, f"{name}: entry {count}"),

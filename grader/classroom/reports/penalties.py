@@ -7,10 +7,11 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
-from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Dict, List, NamedTuple, Optional, Sequence
 
 from conclave.course.course_file import CourseFile
 
+from ..common.decoded import Formats
 from ..common.notice import notice
 from ..common.trouble import Trouble
 from ..marks import (attempts, deadlines, doubts, lateness, manual, marks,
@@ -36,8 +37,8 @@ class Grades(NamedTuple):
 class Term:
     """Remembers each lab's penalties, which later labs ask for."""
 
-    def __init__(self, plan: CourseFile, table_format: Tuple[str, str]):
-        self._plan, self._format = plan, table_format
+    def __init__(self, plan: CourseFile, formats: Formats):
+        self._plan, self._format = plan, formats
         self._known: Dict[pathlib.Path, Optional[List[lateness.Spent]]] = {}
 
     def inputs(self, results: pathlib.Path) -> Inputs:
@@ -163,7 +164,7 @@ def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
                 ) -> attempts.Attempts:
     """For submissions that need not be graded yet. Trouble."""
     teams, _ = everyone(inputs.results, own, inputs, labs)
-    term = Term(inputs.plan, inputs.table_format)
+    term = Term(inputs.plan, inputs.formats)
     return attempts.Attempts(inputs.results, teams, term.policy(
         inputs.results, inputs, teams, labs, []), own, inputs.overrides)
 

@@ -58,7 +58,7 @@ def _add_rows(path: pathlib.Path, told: Class, rows: Dict[str, Graded]
               ) -> None:
     """Appends the students whom a table lacks. `rows` has them by their id."""
     try:
-        table = sheet.Sheet(path)
+        table = sheet.Sheet(path, told.sources.encoding_at(path))
         roster = people.plain_roster(table, {})
     except Trouble:  # The table is absent, or its import reports the error.
         return
@@ -77,6 +77,5 @@ def _add_rows(path: pathlib.Path, told: Class, rows: Dict[str, Graded]
         if any(cells) and not listed & {row.student, written}:
             added += sheet.line(cells, table.comma)
     if added and not table.sheet_names:  # Text would damage a workbook.
-        added = added if table.rows[-1].end else f"\n{added}"
-        replace_file(path, path.read_bytes()
-                     + added.encode(table.decoded.name, "replace"))
+        added = added if table.text.endswith(("\n", "\r")) else f"\n{added}"
+        replace_file(path, (table.mark + table.text + added).encode())

@@ -21,6 +21,7 @@ from conclave.common.calendars import plain
 from conclave.course.course_file import CourseFile
 
 from ..common import sheet
+from ..common.decoded import Formats
 from ..common.notice import notice
 from ..common.trouble import Trouble
 from ..marks.overrides import EXCUSED, HELD
@@ -89,10 +90,10 @@ def labs_of(words: Sequence[str], plan: CourseFile
 
 
 def read(results: pathlib.Path, plan: CourseFile,
-         table_format: Tuple[str, str], reviewed: Sequence[str]) -> Class:
+         formats: Formats, reviewed: Sequence[str]) -> Class:
     """One lab's grades. Trouble if a student is pending but not held."""
     try:
-        inputs = Inputs(results, plan, table_format)
+        inputs = Inputs(results, plan, formats)
         inputs.sources.expect_reviews(reviewed)
         told = standing.read(results, inputs.read())
     except Trouble as error:

@@ -21,6 +21,7 @@ NAME, FIRST, LAST, ID = "name", "first", "last", "id"
 SUBMITTED, EXTENSION, IGNORE = "submitted", "extension", "ignore"
 ROLES = {NAME: "name", FIRST: "first name", LAST: "last name", ID: "id",
          SUBMITTED: "submission time", EXTENSION: "extension", IGNORE: ""}
+_HEADING_CHARACTERS = 1000  # that are compared
 _HEADER_ROWS = 40  # in which the header may be
 _WORDS = {
     FIRST: "first firstname givenname given forename vorname prenom nombre "
@@ -66,7 +67,7 @@ _NOT_A_STUDENT = re.compile(
 
 def letters(text: str) -> str:
     """A heading without case, accents, spaces and punctuation."""
-    return re.sub(r"[\W_]+", "", plain(text))
+    return re.sub(r"[\W_]+", "", plain(text[:_HEADING_CHARACTERS]))
 
 
 def role_of(heading: str) -> str:

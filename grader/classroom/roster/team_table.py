@@ -51,10 +51,9 @@ def read(path: pathlib.Path, encoding: str = ""
     roster = people.plain_roster(sheet, {})
     column = _team_column(path, roster.headings())
     lines = {person.line for person in roster.people}
-    for at, row in enumerate(sheet.rows[roster.header + 1:],
-                             roster.header + 1):
-        if row.value(column) and sheet.line(at) not in lines:
-            raise Trouble(f"{path}, line {sheet.line(at)}: this row has a "
+    for row in sheet.rows[roster.header + 1:]:
+        if row.value(column) and row.line not in lines:
+            raise Trouble(f"{path}, line {row.line}: this row has a "
                           "team but no name or id")
     teams: Dict[str, List[Member]] = {}
     is_export = "canvas_group_id" in roster.headings()

@@ -10,7 +10,6 @@ from unittest import mock
 
 import preloaded
 from class_results import Results
-from classroom.common import decoded
 from classroom.intake import download, entries, unpack
 from paths import ROOT
 
@@ -84,6 +83,7 @@ class Costs(Results):
                  "16 MiB of text"),
                 (b"name\nann" + b"," * 10**7, "1,000 columns"),
                 (b"name\n" + b"ann\n" * 10**6, "10,000 rows"),
+                (b"name\nann" + b"\n" * 10**7, "2,000,000 lines"),
                 (b"name\n" + b"ann\n" * 9000, "100 rows have the name"),
                 (b"name\n" + bytes(17 << 20), "16 MiB")):
             self.assertIn(cause, self.look("--roster", data))
@@ -105,13 +105,6 @@ class Costs(Results):
         said = self.look()
         self.assertIn("so it was ignored", said)
         self.assertNotIn("with answers", said)
-
-    def test_a_large_files_encoding_is_guessed_from_its_foreign_words(self):
-        for page, name in (("cp1250", "Łukasz Żółć"),
-                           ("cp1251", "Иван Петров"),
-                           ("cp932", "山田 さくら"), ("cp1252", "Jörg Müller")):
-            text = "plain words\n" * 9000 + f"{name}\n" * 9000
-            self.assertEqual(decoded.decode(text.encode(page)).name, page)
 
     def test_odd_sources_are_read_in_linear_time(self):
         for text in ("/* " * 2_000_000, "int f(" + "a " * 3_000_000,

@@ -120,10 +120,10 @@ class Questions(Course):
                  ",birchbob-102\n"),
                 ("utf-8", "id,Questions (6)\n101,2.5\n102,\n", "")):
             POINTS.write_bytes(saved.encode(encoding))
-            self.do(f"{REPORT} --manual {POINTS}", 1)
+            self.do(f"{REPORT} --manual {POINTS} --encoding {encoding}", 1)
             self.assertNotIn("edited", self.do(REPORT, 1))
-            self.assertEqual(POINTS.read_bytes().decode(encoding),
-                             saved + added)
+            self.assertEqual(POINTS.read_bytes().decode("utf-8-sig"),
+                             saved.lstrip("\ufeff") + added)
             self.assertEqual(self.finals(), ["12.5", ""])
 
     def test_a_student_with_points_in_another_table_gets_no_row(self):
@@ -188,12 +188,13 @@ class LateTimes(Course):
         self.code("d/cedarcy_103_7003_a.c", 10)
         self.do("d --lab rpc", 1)
         self.assertEqual(self.column(TIMES, "id"), {"alderann": "101"})
-        saved = "submitted;id;name\r\n2 Oct at 9:15;101;Änn".encode("cp1252")
-        TIMES.write_bytes(saved)
+        saved = "submitted;id;name\r\n2 Oct at 9:15;101;Änn"
+        TIMES.write_bytes(saved.encode("cp1252"))
         self.code("d/birchbob_LATE_102_7002_a.c", 10)
-        self.do(f"d --lab rpc --roster {TIMES}", 1)
+        self.do(f"d --lab rpc --roster {TIMES} --encoding cp1252", 1)
         said = self.do(REPORT, 1)
-        self.assertEqual(TIMES.read_bytes(), saved + b"\n;102;birchbob\n")
+        self.assertEqual(TIMES.read_bytes(),
+                         f"{saved}\n;102;birchbob\n".encode("utf-8-sig"))
         self.assertNotRegex(said, "edited|not listed")
         self.assertEqual(store.read_json(pathlib.Path(
             "rpc-results/students/alderann-101/grade.json"))["final"], 9)

@@ -1,6 +1,7 @@
 """Proves that results become marks as the instructor's files say, and that
 Canvas gets its own file back with one column filled."""
 
+import csv
 import json
 import pathlib
 import re
@@ -204,8 +205,9 @@ class Canvas(Results):
 
     def test_empty_cells_change_and_other_assignments_are_left_out(self):
         text, said = self.fill()
-        self.assertEqual(text, re.sub(r"(,[^,\r\n]*){2}(?=\r?\n)", "",
-                                      EXPORT.replace('B",,', 'B",8.25,')))
+        filled = EXPORT.replace('B",,', 'B",8.25,').splitlines()
+        self.assertEqual(list(csv.reader(text.splitlines())),
+                         [row[:-2] for row in csv.reader(filled)])
         self.assertIn("1 grade written", said)
         self.assertRegex(said, r"warning: .* by hand .*: Älv, Åsa \(3, here 10")
         self.assertRegex(said, "warning: not found in export.csv.*: zoe ")
@@ -239,7 +241,7 @@ class Canvas(Results):
         self.assertIn("1 grade written", self.fill(twice)[1])  # by the id
         text, said = self.fill(twice, "--missing", 0, by_id=False)
         self.assertIn('"A, B",\r\n', text)
-        self.assertIn("jd2,A,\n", text)
+        self.assertIn("jd2,A,\r\n", text)
         self.assertRegex(said, "warning: doejanejd may be Doe")
 
     def test_the_column_must_be_clear(self):
@@ -258,14 +260,17 @@ class Canvas(Results):
                             ('Student,ID\n"x,1\n', "never closed")):
             self.assertIn(words, self.fill(text, status=2)[1])
 
-    def test_sheets_come_back_as_they_were(self):
-        for text in (EXPORT, EXPORT.replace(",", ";"), "a,b,\n,,\n", "x",
-                     'a,"b\nc",d\r\n"",,e', 'a\r\rb\n'):
-            path = self.folder / "s.csv"
+    def test_sheets_come_back_with_their_cells(self):
+        path = self.folder / "s.csv"
+        for text, expected in (
+                ('\ufeffa;"b;c"\r\n ü ;\r\n', ""), ('a,"b\nc",d\n,,e\n', ""),
+                ('"a",b,\n,,\n', "a,b,\n"), ("x", "x\n"),
+                ("a\r\rb\n", "a\r\nb\r\n")):
             path.write_bytes(text.encode())
-            self.assertEqual(sheet.Sheet(path).data(), text.encode())
-        path.write_bytes(b"a,\xff\xfe,b\n")
-        self.assertEqual(sheet.Sheet(path).data(), b"a,\xff\xfe,b\n")
+            self.assertEqual(sheet.Sheet(path).data().decode(), expected or text)
+        path.write_bytes(b"a,\xfc\n")
+        self.assertEqual(sheet.Sheet(path, "cp1252").data().decode(),
+                         "\ufeffa,ü\n")
 
     def test_no_text_of_a_student_is_a_formula(self):
         self.assertEqual(sheet.line(["=1+1", 'a"b', "x,y", 1.5, None]),

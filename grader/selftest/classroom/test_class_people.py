@@ -50,7 +50,7 @@ class People(Results):
     def read(self, text, encoding="utf-8", **more):
         path = self.folder / "people.csv"
         path.write_bytes(text.encode(encoding))
-        return people.read(path, **more)
+        return people.read(path, encoding, **more)
 
     def test_names_of_every_country_arrive(self):
         for encoding, names in NAMES.items():
@@ -63,9 +63,6 @@ class People(Results):
                     self.assertEqual([one.name for one in roster.people],
                                      names.split(";"))
                     self.assertEqual(roster.people[1].ids, ["1@x.edu"])
-                    guessed = not encoding.startswith("utf")
-                    self.assertEqual("--encoding" in str(roster.warnings),
-                                     guessed)
 
     def test_columns_are_known_by_what_people_call_them(self):
         for header, line in (
@@ -121,10 +118,11 @@ class People(Results):
                 ";".join(reversed(row)) for row in csv.reader(
                     GERMAN.splitlines())))
 
-    def test_a_stray_byte_spoils_no_other_name(self):
+    def test_a_stray_byte_is_refused(self):
         path = self.folder / "people.csv"
         path.write_bytes("name\nJosé Ñandú\nZoë\n".encode() + b"A\xe9\n")
-        self.assertEqual(people.read(path).people[0].name, "José Ñandú")
+        with self.assertRaisesRegex(Trouble, "people.csv is not UTF-8"):
+            people.read(path)
 
 
 class InClass(Results):
@@ -162,22 +160,24 @@ class InClass(Results):
     def test_the_worksheet_is_filled_where_it_is_empty(self):
         said = self.report("--moodle", self.sheet)
         text = (self.folder / "moodle.csv").read_text()
-        self.assertIn('grading",8,100.00,Yes', text)
+        self.assertIn('grading,8,100.00,Yes', text)
         self.assertIn("-,8 of 10 points.", text)
-        rest = WORKSHEET.splitlines()
-        self.assertEqual([line for line in text.splitlines() if line in rest],
+        rest = list(csv.reader(WORKSHEET.splitlines()))
+        rows = csv.reader(text.splitlines())
+        self.assertEqual([row for row in rows if row in rest],
                          [rest[0], *rest[3:]])  # Max has a mark, Nora nothing
         self.assertIn("empty its cell): Max Muster (55.00, here 6.4)", said)
         self.report("--moodle", self.sheet, "--missing", 0, "--scale")
         text = (self.folder / "moodle.csv").read_text()
-        self.assertIn('grading",80,100.00', text)
-        self.assertIn('"No submission",0,100.00', text)
+        self.assertIn('grading,80,100.00', text)
+        self.assertIn('No submission,0,100.00', text)
 
     def test_beside_a_mark_by_hand_nothing_is_written(self):
         text = WORKSHEET.replace('"by hand"', "")
         self.report("--moodle", self.write("a.csv", text))
-        by_hand = next(one for one in text.splitlines() if "Max" in one)
-        self.assertIn(by_hand, (self.folder / "moodle.csv").read_text())
+        by_hand = next(one for one in text.splitlines() if "Muster" in one)
+        written = (self.folder / "moodle.csv").read_text().splitlines()
+        self.assertIn(next(csv.reader([by_hand])), csv.reader(written))
 
     def test_what_many_have_is_told_once(self):
         text = WORKSHEET.replace("100.00", "5.00").replace("55.00", "")

@@ -211,7 +211,7 @@ class Manual(Class):
                 (top / "Lab 1/Answers.md", "Because ü\n"),
                 (top / "backup/1-rpc/answers.md", "Old\n")):
             path.parent.mkdir(parents=True)
-            path.write_text(text, encoding="utf-16")
+            path.write_text(text, encoding="utf-8-sig")
         with mock.patch("conclave.course.kit.originals", return_value={}):
             found, (note,) = answers.find(top, STAGES, ("rpc", "election"),
                                           kit)

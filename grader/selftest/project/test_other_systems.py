@@ -130,7 +130,7 @@ class Container(Scratch):
         (home / "teams.csv").write_text("name,team\nada,1\nbob,1\n")
         for encoding, args, env in (
                 ("utf-8", [], {"CONCLAVE_COURSE": str(course)}),
-                ("utf-16", ["COURSE=~/my course/fall.ini"], {})):
+                ("utf-8-sig", ["COURSE=~/my course/fall.ini"], {})):
             course.write_text(text, encoding)
             plan = course_file.read(course, ROOT)
             run = self.calls("handout", *args, TZ="Asia/Tokyo", **env)[-1]

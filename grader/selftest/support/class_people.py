@@ -3,8 +3,8 @@
     write(path, "moodle", ["ada", "boris"])
 
 A worksheet of Moodle's, a gradebook of Canvas's, or a roster as Excel saves it
-in Germany. Each student handed in some hours after the one before; two more
-handed in nothing. Numbers are those of downloads.py.
+in Germany, as CSV UTF-8. Each student handed in some hours after the one
+before; two more handed in nothing. Numbers are those of downloads.py.
 """
 
 from __future__ import annotations
@@ -59,5 +59,5 @@ def write(path: pathlib.Path, platform: str, students: Sequence[str]) -> None:
     people += [(9000 + at, name, "") for at, name in enumerate(ABSENT)]
     form = _moodle if platform.startswith("moodle") else \
         _canvas if platform == "canvas" else _roster
-    path.write_bytes(form(people).encode("cp1252" if form is _roster
+    path.write_bytes(form(people).encode("utf-8-sig" if form is _roster
                                          else "utf-8"))

@@ -1,0 +1,95 @@
+"""An input file is read rightly however it was saved, or it is refused."""
+
+import csv
+import io
+import pathlib
+
+from classroom.common.sheet import Sheet
+from classroom.common.trouble import Trouble
+from intake_class import COURSE, IntakeClass
+
+REPORT = "--report rpc-results"
+ROWS = [["name", "id", "comment"], ["Öz, Jörg", "101", 'a "b"; c'],
+        ["Ann Alder", "102", "two\nlines"]]
+
+
+def saved(rows, **dialect):
+    text = io.StringIO()
+    csv.writer(text, **dialect).writerows(rows)
+    return text.getvalue()
+
+
+class Tables(IntakeClass):
+    def read(self, data, encoding=""):
+        pathlib.Path("t.csv").write_bytes(data)
+        return [row.values
+                for row in Sheet(pathlib.Path("t.csv"), encoding).rows]
+
+    def test_a_respelled_table_has_the_same_cells(self):
+        for sign in ",;\t|":
+            for end in "\n", "\r\n":
+                for quoting in csv.QUOTE_MINIMAL, csv.QUOTE_ALL:
+                    text = saved([[], ROWS[0], [""] * 3, *ROWS[1:]],
+                                 delimiter=sign, lineterminator=end,
+                                 quoting=quoting)
+                    for form in text, text.rstrip(), f"\ufeff{text}{end}":
+                        self.assertEqual(self.read(form.encode()), ROWS, form)
+
+    def test_another_encoding_is_read_only_if_it_is_named(self):
+        text = saved(ROWS)
+        for encoding in "cp1252", "mac_roman", "utf-16", "utf-16-be", "utf-32":
+            with self.assertRaisesRegex(
+                    Trouble, "t.csv is not UTF-8 .*--encoding t.csv="):
+                self.read(text.encode(encoding))
+            self.assertEqual(self.read(text.encode(encoding), encoding), ROWS)
+            self.assertEqual(self.read(text.encode(), encoding), ROWS)
+        for actual, named in ("utf-16", "cp1252"), ("cp1252", "utf-16"):
+            with self.assertRaisesRegex(Trouble, f"is not {named} text"):
+                self.read(text.encode(actual), named)
+
+    def test_a_stray_quote_swallows_no_row(self):
+        for text in 'id\n"1\n2\n', 'id\n"1', 'id,name\n1,"Ann\n2,"Bob"\n':
+            with self.assertRaisesRegex(Trouble, "quote in line 2"):
+                self.read(text.encode())
+
+
+class Commands(IntakeClass):
+    def setUp(self):
+        super().setUp()
+        self.code("d/jörg/a.c", 5)
+        self.code("d/ann/a.c", 3)
+
+    def test_each_file_is_asked_about_once(self):
+        self.write("course.ini", COURSE.replace(
+            "[late]", "roster = r.csv\npartners = t.csv\n[late]"))
+        self.write("r.csv", "name\njörg\nann\n")
+        self.write("t.csv", "name,team\njörg,1\nann,2\n")
+        self.write("p.csv", "name,Q (5),comment\njörg,1,yanlış\nann,1,\n")
+        self.do("d --lab rpc --manual p.csv", None)
+        self.write("rpc-results/overrides.json",
+                   '[{"student": "jörg", "total": 7, "reason": "Größe"}]')
+        options = ""
+        for name, encoding in (("r.csv", "utf-16"), ("p.csv", "cp1254"),
+                               ("rpc-results/overrides.json", "cp850"),
+                               ("t.csv", "mac_roman")):
+            path = pathlib.Path(name)
+            path.write_text(path.read_text(), encoding)
+            self.assertIn(f"--encoding {path.name}=",
+                          self.do(REPORT + options, 2))
+            options += f" --encoding {name}={encoding}"
+        for line in REPORT + options, REPORT, f"{REPORT} --encoding cp1251":
+            self.do(line, None)
+            self.assertEqual(self.finals(), ["4", "7"])
+            grade = pathlib.Path(
+                "rpc-results/students/jörg/for-student/grade.txt").read_text()
+            self.assertIn("yanlış", grade)
+            self.assertIn("Größe", grade)
+
+    def test_answers_stay_bytes(self):
+        pathlib.Path("d/ann/answers.md").write_bytes(b"Gr\xf6\xdfe\n")
+        self.do("d --lab rpc", None)
+        results = pathlib.Path("rpc-results/students/ann")
+        self.assertEqual((results / "answers/1-rpc.md").read_bytes(),
+                         b"Gr\xf6\xdfe\n")
+        self.assertIn("answers.md is not UTF-8",
+                      (results / "meta.json").read_text())
