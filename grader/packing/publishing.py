@@ -40,6 +40,8 @@ def _last_deadline(plan: CourseFile, section: Assignment
         deadlines += [late.due, *late.extensions.values(), *(
             times.from_iso(one.meta["until"]) for one in grades.rows
             if one.meta.get("until"))]
+    deadlines += [late.due + days * lateness.DAY
+                  for days in late.extra_days.values()]
     last = max(times.latest(one, late.zone) for one in deadlines)
     return last.astimezone(late.zone), late
 

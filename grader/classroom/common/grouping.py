@@ -129,7 +129,7 @@ _SUMMARIES: Dict[str, Tuple[str, str]] = {
         "Exclude their scores in your gradebook", "{0}"),
     "partner-score": (
         "the grades of these partners differ, so Gradescope will show the "
-        "points of their tests. Correct the scores in your gradebook",
+        "points of their team. Correct the scores in your gradebook",
         "{0} has {1:g}, not {2:g}"),
     "unused-entry": ("these entries were not used", "{0}"),
     "unused-row": ("these rows were not used", "{0}"),
@@ -146,6 +146,11 @@ _SUMMARIES: Dict[str, Tuple[str, str]] = {
         "these overrides make the same adjustment, and both were applied. If "
         "one file replaces the other, remove the old one with --withdraw",
         "{0} and {1}, for {3}"),
+    "idle-override": ("these overrides change no grade. Correct or remove "
+                      "them", "{0}, for {1}"),
+    "team-points": (
+        "the members of these teams have different points in a [team] column. "
+        "Give each team one number", "{1} for '{0}'"),
     "repeated-override": ("these overrides are repeated", "{text}"),
     "pending-overridden": (
         "these students are not graded yet, so an override is their grade",

@@ -27,6 +27,8 @@ Record = Dict[str, Any]
 def _digests(plan: CourseFile, labs: Sequence[str]) -> Dict[str, str]:
     """The keys that these labs' grades may depend on, if they are set."""
     values = {name: getattr(plan, name) for name in ("zone", "kit", "roster")}
+    for student, days in plan.extra_days.items():
+        values[f"extra_days ({student})"] = days
     for own in (plan.labs[lab] for lab in labs if lab in plan.labs):
         has_free_days = plan.late_of(own).get("free_days")
         earlier = plan.sections_before(own) if has_free_days else []

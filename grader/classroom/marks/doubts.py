@@ -11,6 +11,7 @@ from typing import Collection, Dict, Iterable, Iterator, List, Optional
 
 from conclave.common import times
 from conclave.course.course_file import Assignment, CourseFile
+from conclave.course.key_types import Partners
 
 from ..common.decoded import Formats
 from ..common.notice import about, notice
@@ -186,8 +187,12 @@ def about_course(plan: CourseFile, formats: Formats = Formats(),
                   lateness.odd_extension(times.latest(when, late.zone), late)]
     for name, lab in plan.sections.items():
         if directory is not None:
-            found += _unknown(directory, lab.extensions,
-                              f"{_where(plan, name)}: extensions")
+            teams = _team_names(lab.partners, table_format[0])
+            for where, names in (
+                    (f"{_where(plan, name)}: extensions", lab.extensions),
+                    (f"{_where(plan, '')}: extra_days", plan.extra_days)):
+                found += _unknown(directory, [
+                    text for text in names if not teams.by_name(text)], where)
     for value in dict.fromkeys(section.partners for section
                                in plan.sections.values() or [plan]):
         if isinstance(value, pathlib.Path):
@@ -197,6 +202,15 @@ def about_course(plan: CourseFile, formats: Formats = Formats(),
             found += _unknown(directory, itertools.chain(*value),
                               f"{_where(plan, '')}: partners")
     return list(dict.fromkeys(found))
+
+
+def _team_names(partners: Partners, encoding: str) -> identity.Index:
+    names = identity.Index()
+    if isinstance(partners, pathlib.Path):
+        with contextlib.suppress(Trouble):  # _about_teams() gives the error.
+            teams, _ = team_table.read(partners, encoding)
+            names.add(0, [team[0].team for team in teams], ())
+    return names
 
 
 def _about_teams(path: pathlib.Path, encoding: str,

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import pathlib
 from dataclasses import dataclass, field, replace
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Set, Tuple
+from typing import (Any, Dict, Iterable, Iterator, List, Optional, Sequence,
+                    Set, Tuple)
 
 from ..common import sheet
 from ..common.notice import notice
@@ -45,15 +46,24 @@ class Manual:
     def is_personal(self) -> bool:
         return self.scope == PERSONAL if self.scope else self.is_interview
 
+    def of(self, student: str) -> Tuple[Optional[float], str]:
+        """A student's points, if there are any yet, and comments."""
+        points, comment = self.points.get(student) or \
+            self.shared.get(student) or (None, "")
+        return points, " ".join(filter(None, (
+            comment, *self.more_comments.get(student, ()))))
+
 
 def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
                    comma: str) -> None:
-    """A table for the staff to fill in. It is written only once."""
+    """A table for the staff to fill in, with partners next to each other. It
+    is written only once."""
     if not path.exists():
         store.write_text(path, sheet.table([
             ["name", "id", heading, "comment"],
             *([real_name(one), one.student, "", ""]
-              for one in rows if not one.meta.get("absent"))], comma))
+              for team in _teams(rows) for one in team
+              if not one.meta.get("absent"))], comma))
 
 
 def not_imported(results: pathlib.Path, kept: Sequence[Column]) -> List[str]:
@@ -151,14 +161,34 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
     for column in columns:
         tables.setdefault(column.source, []).append(
             found[first[column.name.lower()].name])
+    teams = _teams(students)
+    for name, manual in found.items():
+        warnings += _share(name, manual, teams, list(tables.values()))
+        warnings += _about_differences(name, manual, teams)
+        _share_comments(manual, teams)
+    return found, warnings
+
+
+def _teams(students: Sequence[Graded]) -> List[List[Graded]]:
     teams: Dict[str, List[Graded]] = {}
     for member in students:
         teams.setdefault(member.meta.get("team") or submitter(member),
                          []).append(member)
-    for name, manual in found.items():
-        warnings += _share(name, manual, teams.values(), list(tables.values()))
-        _share_comments(manual, teams.values())
-    return found, warnings
+    return list(teams.values())
+
+
+def _about_differences(name: str, column: Manual,
+                       teams: Sequence[Sequence[Graded]]) -> Iterator[str]:
+    for team in teams if column.scope == TEAM else ():
+        points = {label(row): column.points[row.student][0] for row in team
+                  if row.student in column.points
+                  and row.student not in column.missing}
+        if len(set(points.values())) > 1:
+            yield notice(
+                "team-points", "'{}' is a [team] column, but partners have "
+                "different points: {}. Give the team one number", name,
+                " and ".join(f"{who} has {number:g}"
+                             for who, number in points.items()))
 
 
 def _without_unusable_rows(columns: Sequence[Column], directory: Directory
@@ -173,9 +203,8 @@ def _without_unusable_rows(columns: Sequence[Column], directory: Directory
             try:
                 if row.get("optional"):
                     where = f"{column.source}, line {row['line']}"
-                    student = directory.find_row(row["name"], row["ids"],
-                                                 where)
-                    _check_first(column, row, student, earlier)
+                    for student in _students_of(row, directory, where):
+                        _check_first(column, row, student, earlier)
                 rows.append(row)
             except Trouble as error:
                 warnings.append(notice(
@@ -205,11 +234,11 @@ def _keep_comments(column: Column, manual: Manual, directory: Directory
     """Adds the comments of the rows that have no points. Trouble."""
     for row in column.rows:
         if row["points"] is None and "for_team" in row:
-            student = directory.find_row(
-                row["name"], row["ids"],
-                f"{column.source}, line {row['line']}")
-            manual.more_comments.setdefault(student, []).append(row["comment"])
-            manual.for_team[student] = row["for_team"]
+            for student in _students_of(
+                    row, directory, f"{column.source}, line {row['line']}"):
+                manual.more_comments.setdefault(student, []).append(
+                    row["comment"])
+                manual.for_team[student] = row["for_team"]
 
 
 def _share(name: str, column: Manual, teams: Iterable[Sequence[Graded]],
@@ -276,15 +305,24 @@ def _by_student(column: Column, directory: Directory, missing: bool = False
             continue
         where = f"{column.source}, line {row['line']}"
         try:
-            student = directory.find_row(row["name"], row["ids"], where)
+            students = _students_of(row, directory, where)
         except Unknown:
             if missing:
                 continue
             raise
-        if found.setdefault(student, row) is not row and not missing:
-            raise Trouble(f"{where}: {row['name']} already has points in "
-                          f"line {found[student]['line']}")
+        for student in students:
+            if found.setdefault(student, row) is not row and not missing:
+                raise Trouble(f"{where}: {row['name']} already has points in "
+                              f"line {found[student]['line']}")
     return found
+
+
+def _students_of(row: Dict[str, Any], directory: Directory, where: str
+                 ) -> List[str]:
+    """A row that has only a team's name is for each member. Trouble."""
+    has_only_name = set(row["ids"]) <= {row["name"]}
+    return has_only_name and directory.members(row["name"]) or \
+        [directory.find_row(row["name"], row["ids"], where)]
 
 
 def _separate_totals(entered: Sequence[Tuple[Column, Dict[str, Any]]]

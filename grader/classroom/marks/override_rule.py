@@ -1,32 +1,73 @@
-"""An override changes what it names, by the amount that it states.
+"""The order in which overrides apply, which no file or position affects.
 
-An entry either *sets* a score or *changes* it, as "-1" does. A change is no
-verdict: it makes no student present, uses no free days and lets no test count.
+The entries for "*" apply first, and a student's own apply to their result. Of
+each, those that *set* a score come first, the widest first, and then the
+*changes*, such as "-1", add up. A change is no verdict: it makes no student
+present, uses no free days and lets no test count.
 """
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Mapping, Sequence
+import itertools
+from dataclasses import replace
+from typing import Any, Dict, List, Mapping, Sequence, Tuple
 
-from .overrides import Override
+from .overrides import EVERYBODY, LAB, SAFETY, TEST, TOTAL, Override, Score
 
 ROUNDING = 0.005  # Points have two decimals.
 
 
+def _stage(over: Override) -> Tuple[bool, bool]:
+    return over.student != EVERYBODY, over.score.is_relative
+
+
 def in_order(entries: Sequence[Override]) -> List[Override]:
-    """One student's entries: those that set a score, and then the changes. A
-    change is left out if a later entry of its file sets all that it names."""
-    changes = [over for at, over in enumerate(entries)
-               if over.score.is_relative
-               and not any(_replaces(later, over) for later in entries[at:])]
-    return [over for over in entries if not over.score.is_relative] + changes
+    """Gains come before losses, because no loss takes a score below 0."""
+    return sorted(entries, key=lambda over: (
+        _stage(over), over.score.points < 0, -len(over.tests),
+        names_test(over), over.name, over.score.points, over.because))
 
 
-def _replaces(later: Override, over: Override) -> bool:
-    is_set = not later.score.is_relative and later.worth is None
-    if not is_set or (later.file, later.what) != (over.file, over.what):
-        return False
-    return set(over.tests or [over.name]) <= set(later.tests or [later.name])
+def stages(entries: Sequence[Override]) -> List[List[Override]]:
+    """A percentage is of the score at the start of its entry's stage."""
+    return [list(stage)
+            for _, stage in itertools.groupby(in_order(entries), _stage)]
+
+
+def class_sets(entries: Sequence[Override], what: str) -> List[Override]:
+    return [over for over in entries
+            if over.what == what and _stage(over) == (False, False)]
+
+
+def total_as_labs(entries: Sequence[Override], scores: Mapping[str, float],
+                  maxima: Mapping[str, float]) -> List[Override]:
+    """Divides the total that is set for the class among the labs, so that a
+    student's entries for labs and tests can apply to it."""
+    total = class_sets(entries, TOTAL)[0]
+    points = total.score.of(0, sum(maxima.values()))
+    parts = {name: round(share, 2)
+             for name, share in shares(points, scores, maxima).items()}
+    parts[next(iter(parts))] += round(points - sum(parts.values()), 2)
+    kept = [over for over in entries if over not in class_sets(entries, TOTAL)
+            and (over.student, over.what) != (EVERYBODY, LAB)]
+    return kept + [replace(total, what=LAB, name=name, score=Score(share),
+                           was=None) for name, share in parts.items()]
+
+
+def lab_as_tests(entries: Sequence[Override], lab: Override,
+                 tests: Sequence[str]) -> List[Override]:
+    """The same for a lab's score, which no safety deduction reduces."""
+    found = [
+        replace(lab, what=TEST, name=f"lab {lab.name}", tests=tuple(tests),
+                was=None),
+        replace(lab, what=SAFETY, score=Score())]
+    for over in entries:
+        if (over.student, over.what, over.worth) == (EVERYBODY, TEST, None):
+            others = tuple(name for name in over.tests if name not in tests)
+            found += [replace(over, tests=others)] if others else []
+        elif over is not lab:
+            found.append(over)
+    return found
 
 
 def names_test(over: Override) -> bool:
@@ -44,7 +85,9 @@ def is_passed(name: str, tests: Mapping[str, Mapping[str, Any]],
         if names_test(over):
             score = over.score.of(score, most)
             if not over.score.is_relative:
-                by_name, with_others = score > most - ROUNDING, False
+                # Only "full" passes a test that has no points.
+                by_name = over.score.is_full or 0 < most < score + ROUNDING
+                with_others = False
             elif graded < most - ROUNDING < score:
                 by_name = True
         elif not over.score.is_relative:

@@ -12,8 +12,7 @@
     {"student": "fay", "attempt": "2026-10-01 22:15", "reason": "Wrong file"}
 
 read_overrides() checks the form. resolved() then checks every name against the
-results: an entry that would do nothing is an error. docs/manual-points.md has
-the meaning of each key.
+results. docs/manual-points.md has the meaning of each key.
 """
 
 from __future__ import annotations
@@ -60,16 +59,19 @@ class Score:
     is_excused: bool = False
     is_held: bool = False   # It is relative, so it conflicts with no total.
 
-    def of(self, before: float, most: float, least: float = 0.0) -> float:
-        """The points then. A change takes none below `least`."""
+    def of(self, before: float, most: float, least: float = 0.0,
+           base: Optional[float] = None) -> float:
+        """The points then. A change takes none below `least`. A percentage is
+        of `base`, the points before the other changes."""
         if self.is_full:
-            return most
+            return max(most, before)
         if not self.is_relative:
             return self.points
         if not self.points:
             return before
         if self.is_share:
-            after = round(before + abs(before) * self.points / 100, 2)
+            base = before if base is None else base
+            after = round(before + abs(base) * self.points / 100, 2)
         else:  # Rescaled tests have more decimals, which must stay.
             after = round(before + round(self.points, 2), 9)
         return max(min(least, before), after)
@@ -202,10 +204,11 @@ def _score(value: Any, where: str) -> Score:
 
 
 def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
-             directory: Directory, more_labs: Sequence[str] = ()
-             ) -> List[Override]:
+             directory: Directory, more_labs: Sequence[str] = (),
+             titles: Mapping[str, str] = {}) -> List[Override]:
     """The entries that change points, with the exact names of their students,
-    labs and tests. Trouble if a name matches nothing."""
+    labs and tests. `titles` has the lab of each deadline in effect. Trouble if
+    a name matches nothing."""
     parts = {test["name"]: f"{lab}/{test.get('part', '')}"
              for one in graded for lab, test in one.tests()}
     labs = [*dict.fromkeys(lab["name"] for one in graded for lab in one.labs),
@@ -215,11 +218,11 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
                    if scoring.deduction_of(lab).percent}
     priced: Dict[str, Override] = {}
     for over in (one for one in overrides if one.what not in (WITH, ATTEMPT)):
-        if over.student != EVERYBODY:
-            over = dataclasses.replace(
-                over, student=directory.find(over.student, over.where))
+        students = [EVERYBODY] if over.student == EVERYBODY else \
+            directory.find_all(over.student, over.where)
         if over.what in (LAB, SAFETY):
-            over = dataclasses.replace(over, name=_lab(over, labs))
+            over = dataclasses.replace(over, name=_lab(
+                titles.get(over.name, over.name), labs, over.where))
         if over.what == SAFETY and over.name not in with_safety:
             raise Trouble(f"{over.where}: {over.name} has no safety deduction "
                           "in these results; remove the entry")
@@ -229,7 +232,8 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
             if priced.setdefault(test, over) is not over:
                 raise Trouble(f'{over.where} sets the "worth" of {test} '
                               f"again, after {priced[test].where}")
-        found.append(over)
+        found += [dataclasses.replace(over, student=student)
+                  for student in students]
     return found
 
 
@@ -263,8 +267,7 @@ def _doubled(overrides: Sequence[Override]) -> Iterator[str]:
 
 def combined(overrides: Sequence[Override]
              ) -> Tuple[List[Override], List[str]]:
-    """The resolved entries of all files, and warnings. Two files must not set
-    a score differently. Trouble."""
+    """The resolved entries of all files, and warnings. Trouble."""
     first: Dict[Override, Override] = {}
     unique, warnings = [], []
     for over in overrides:
@@ -279,33 +282,44 @@ def combined(overrides: Sequence[Override]
                 same.where, outcome))
         if same.file == over.file:
             unique.append(over)
-    setters: Dict[Tuple[str, str], List[Override]] = {}  # by what they set
-    for over in reversed([one for one in unique
-                          if one.worth is None and not one.score.is_relative]):
-        targets = [(over.what, name) for name in over.tests or (over.name,)]
-        later = [other for target in targets
-                 for other in setters.get(target, ())
-                 if over.student == other.student
-                 or EVERYBODY in (over.student, other.student)]
-        for other in later:
-            if other.file != over.file and (over.score, over.tests) != (
-                    other.score, other.tests) and not (
-                    EVERYBODY in (over.student, other.student)
-                    and (over.score.is_excused or other.score.is_excused)):
-                raise Trouble(f"{over.where} and {other.where} set "
-                              f"{over.name or 'the total'} differently for "
-                              f"one student; {CONFLICT}")
-        for target in targets:
-            setters.setdefault(target, []).append(over)
+    _check_sets(unique)
     return unique, [*warnings, *_doubled(unique)]
 
 
-def _lab(over: Override, labs: Sequence[str]) -> str:
-    name = over.name if over.name in labs else \
-        re.sub(r"^\d+-", "", lab_names.canonical(over.name))
+def _check_sets(overrides: Sequence[Override]) -> None:
+    """Trouble if the order of two entries would decide a score."""
+    setters: Dict[Tuple[str, str, str], List[Override]] = {}
+    for over in overrides:
+        if over.worth is not None or over.score.is_relative:
+            continue
+        for name in over.tests or (over.name,):
+            earlier = setters.setdefault((over.student, over.what, name), [])
+            for other in earlier:
+                if not _can_combine(over, other):
+                    raise Trouble(
+                        f"{other.where} and {over.where} set "
+                        f"{over.name or 'the total'} differently for one "
+                        "student; " + (CONFLICT if other.file != over.file
+                                       else "remove one of them"))
+            if all(other.tests != over.tests for other in earlier):
+                earlier.append(over)
+
+
+def _can_combine(first: Override, second: Override) -> bool:
+    """An entry for some of another's tests applies to that one's result."""
+    ours, theirs = set(first.tests), set(second.tests)
+    if ours == theirs:
+        return first.score == second.score
+    return ours < theirs or theirs < ours or \
+        first.score == second.score and not first.score.points
+
+
+def _lab(text: str, labs: Sequence[str], where: str) -> str:
+    name = text if text in labs else \
+        re.sub(r"^\d+-", "", lab_names.canonical(text))
     if name not in labs:
-        raise Trouble(f"{over.where}: these results have no lab "
-                      f"'{over.name}'; {suggest(name, labs)}")
+        raise Trouble(f"{where}: these results have no lab '{text}'; "
+                      f"{suggest(name, labs)}")
     return name
 
 

@@ -62,7 +62,8 @@ class Term:
         decisions, repeated = overrides.combined(overrides.resolved(
             [over for over in inputs.overrides
              if over.what == overrides.TOTAL or not waits],
-            rows, directory, list(points)))
+            rows, directory, list(points),
+            {lab.title: name for name, lab in inputs.plan.labs.items()}))
         sample = store.read_json(results / store.SAMPLE)
         policy = marks.Policy(late, decisions, points, inputs.excuses_missing,
                               sample and set(sample))

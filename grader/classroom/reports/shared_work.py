@@ -1,22 +1,25 @@
 """The feedback for a submission that several students can open.
 
-It is computed from the results and the overrides for the whole class alone,
-so it cannot reveal a member's overrides, lateness or manual points.
+It follows from the results, the team's points and the overrides for the whole
+class, so it cannot reveal a member's overrides, lateness or personal points.
 """
 
 from __future__ import annotations
 
 import collections
 import contextlib
+import dataclasses
 import functools
 import pathlib
 import tempfile
-from typing import Dict, Iterator, List, Tuple
+from typing import Dict, Iterator, List, Set, Tuple
 
 from ..marks import marks
+from ..marks.manual import Manual
 from ..marks.marks import Mark
 from ..marks.overrides import EVERYBODY
 from ..marks.partners import submitter
+from ..marks.points_table import TEAM
 from ..results import for_student, store
 from ..results.store import Graded
 from ..roster import matching
@@ -24,14 +27,14 @@ from .running_sum import grade_text
 from .standing import Class
 
 _TEAM = "Your team's work"
-_REMARK = ("\nYour own grade may differ: late penalties, manually graded "
-           "points and\npersonal adjustments are reported to each member "
-           "separately.\n")
+_REMARK = ("\nYour own grade may differ: late penalties, personal points "
+           "and\nadjustments are reported to each member separately.\n")
 
 
 class SharedWork:
     def __init__(self, told: Class):
         self._told = told
+        self._places = {row.student: at for at, row in enumerate(told.rows)}
         self._teams: Dict[str, List[Graded]] = collections.defaultdict(list)
         for row in (*told.rows, *told.dropped):
             self._teams[submitter(row)].append(row)
@@ -44,30 +47,54 @@ class SharedWork:
         return any(member.meta.get("with") and not member.meta["submission"]
                    for member in self._teams[submitter(row)])
 
+    def _members(self, row: Graded) -> Set[str]:
+        names = {*row.meta.get("partners", ()), *(
+            member.student for member in self._teams[submitter(row)])}
+        return names & self._places.keys()
+
     def score(self, row: Graded) -> float:
         """The members' grade if all have the same, or else the work's."""
-        members = {*row.meta.get("partners", ()), *(
-            member.student for member in self._teams[submitter(row)])}
-        totals = {self._told.mark_of(member).total for member in members
-                  if member in self._told.all_marks}
+        totals = {self._told.mark_of(member).total
+                  for member in self._members(row)}
         own = self._told.mark_of(row.student)
         return own.final if totals == {own.total} and not own.excused \
-            else self._marks[row.student].final
+            else self._mark(row).final
 
     @functools.cached_property
-    def _marks(self) -> Dict[str, Mark]:
-        rows = [_anonymous(row, row.folder) for row in self._told.rows]
-        policy = marks.Policy(overrides=[
+    def _policy(self) -> marks.Policy:
+        return marks.Policy(overrides=[
             override for override in self._told.policy.overrides
             if override.student == EVERYBODY
             and override.name not in self._told.policy.manual])
-        return {row.student: mark for row, mark
-                in zip(self._told.rows, marks.mark_all(rows, policy))}
+
+    @functools.cached_property
+    def _marker(self) -> marks.Marker:
+        return marks.Marker([_anonymous(row, row.folder)
+                             for row in self._told.rows], self._policy)
+
+    def _mark(self, row: Graded) -> Mark:
+        return self._marker.mark(
+            self._marker.rows[self._places[row.student]],
+            dataclasses.replace(self._policy, manual=self._team_points(row)))
+
+    def _team_points(self, row: Graded) -> Dict[str, Manual]:
+        """The [team] columns in which all members have the same points, with
+        the comment if they all have that too."""
+        found = {}
+        for name, column in self._told.policy.manual.items():
+            points, comments = map(set, zip(*map(column.of,
+                                                 self._members(row))))
+            if column.scope == TEAM and len(points) == 1 \
+                    and None not in points:
+                text = comments.pop() if len(comments) == 1 else ""
+                found[name] = Manual(column.most,
+                                     {_TEAM: (points.pop(), text)})
+        return found
 
     @contextlib.contextmanager
     def written(self, row: Graded) -> Iterator[Tuple[Graded, Mark]]:
         """The work as a student would be, with a temporary for-student/."""
-        mark = self._marks[row.student]
+        mark = self._mark(row)
         with tempfile.TemporaryDirectory(prefix="cv-class-") as name:
             work = _anonymous(row, pathlib.Path(name))
             for_student.write(work.folder, work.full(),

@@ -21,6 +21,7 @@ PERSON = (
 # From the rosters. Each member of a team keeps these.
 ENROLLMENT = (
     "until_from",               # the roster with the extension
+    "team_names",               # in a table of teams, or on the platform
     "has_roster_id", "dropped")
 # The time of the upload, and the roster that has it.
 TIME = ("when", "when_from")

@@ -190,6 +190,7 @@ def _with_members(results: pathlib.Path, rows: List[Graded], roster: Roster
             own = _new_row(results, person, roster, taken)
             found.append(store.shared(group, own.student, {
                 name: own.meta[name] for name in ("name", "id", "platform")}))
+            found[-1].meta["team_names"] = [person.group]
             found[-1].meta["group_paths"] = group.meta.get("paths") or \
                 [group.meta.get("submission", "")]
     return found

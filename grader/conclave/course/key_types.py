@@ -172,6 +172,11 @@ def _points(text: str, _: Context) -> Dict[str, int]:
     return {test: int(number) for test, number in points.items()}
 
 
+def _days(text: str, context: Context) -> Dict[str, int]:
+    return {student: _whole_number(days, context)
+            for student, days in _pairs(text, "bob: 3").items()}
+
+
 TEXT = Type(lambda text, _: text, _quoted)
 TITLE = Type(lambda text, _: escaped(text), _quoted)
 PATH = Type(lambda text, context: context.base / os.path.expanduser(text))
@@ -190,6 +195,7 @@ FILE_PATTERNS = Type(_file_patterns, ", ".join)
 POINTS = Type(_points, _joined_pairs(", "))
 DATES = Type(lambda text, _: _pairs(text, "bob: 2027-02-08"),
              _joined_pairs("\n"))
+DAYS = Type(_days, _joined_pairs("\n"))
 SOLUTIONS = Type(_solutions, _joined_pairs(", "))
 TEAMS = Type(
     _partners, lambda teams: str(teams) if isinstance(teams, pathlib.Path)

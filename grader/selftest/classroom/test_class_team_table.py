@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import zipfile
 
 from classroom.marks import doubts
 from conclave.course import course_file
@@ -46,6 +47,56 @@ class TeamTable(IntakeClass):
                       "1.0;Birch;Bob\nn/a;Cedar;Cem\nn/a;Nobody;Nora\n"):
             self.grade(table)
             self.assertEqual(self.grades(), ["9", "9", "4"], table)
+
+    def test_a_teams_name_means_all_of_its_members(self):
+        os.rename("d/alderann_101_7001_a.c", "d/owls_101_7001_a.c")
+        self.write("groups.csv", HEADER + ANN + BOB)
+        self.write("export.csv", "Student,ID,SIS Login ID,Section\n"
+                   "Ann Alder,101,ann,A\n")
+        self.do("d --lab rpc --roster export.csv")
+        for name, grades in (("Team 1", ["1", "1", "4"]),
+                             ("Owls", ["1", "1", "4"]),
+                             ("101", ["1", "9", "4"])):
+            self.write("rpc-results/overrides.json",
+                       [{"student": name, "total": 1, "reason": "Copied"}])
+            self.do("--report rpc-results", None)
+            self.assertEqual(self.grades(), grades, name)
+        self.write("rpc-results/overrides.json", [])
+        self.write("q.csv", "name,Q (5) [personal]\nTeam 1,2\nCem Cedar,1\n")
+        self.write("rpc-results/late.json", {
+            "submitted": {"team 1": "2026-10-20 10:00"},
+            "extensions": {"Team 1": "2026-10-20"}})
+        self.do("--report rpc-results --manual q.csv", None)
+        self.assertEqual(self.grades(), ["11", "11", "5"])
+
+    def test_a_teams_page_has_the_points_that_its_members_share(self):
+        self.grade(HEADER + ANN + BOB)
+        for bob, is_shared in ("", True), ("3", False):
+            self.write("q.csv", "id,Q (5) [team],Oral (5) [personal],"
+                       f"comment [team]\nann,4,1,Tidy\nbob,{bob},2,\n"
+                       "cem,1,1,\n")
+            said = self.do("--report rpc-results --manual q.csv", None)
+            self.assertEqual("different points" in said, not is_shared, said)
+            if not is_shared:
+                self.do("--report rpc-results --reviewed "
+                        + said.partition("--reviewed ")[2][:6], None)
+            with zipfile.ZipFile("rpc-results/feedback-canvas.zip") as sent:
+                text = sent.read("alderann_101_7001_a.c").decode()
+            self.assertEqual("Q: 4 of 5: Tidy" in text, is_shared, text)
+            self.assertNotIn("Oral", text)
+
+    def test_extra_days_extend_a_deadline_unless_an_extension_is_later(self):
+        self.write("groups.csv", HEADER + ANN + BOB)
+        self.write("t.csv", "id,submitted\nann,2026-10-04 10:00\n"
+                   "cem,2026-10-04 10:00\n")
+        for extensions, days in (("", ["0", "3", "2"]),
+                                 ("ann: 2026-10-02", ["0", "3", "2"]),
+                                 ("cem: 2026-10-04", ["0", "3", "0"])):
+            self.course("roster = r.csv\npartners = groups.csv\nextra_days ="
+                        "\n  ann: 3\n  cem: 1", f"extensions = {extensions}")
+            self.do("d --lab rpc --roster t.csv", None)
+            self.assertEqual([row["days late"] for _, row in sorted(
+                self.table("rpc-results/marks.csv", "name").items())], days)
 
     def test_a_deadline_may_have_its_own_table(self):
         self.course("roster = r.csv\npartners = ann, bob", "partners = b.csv")

@@ -116,8 +116,8 @@ class Checks:
                 for file in sent.namelist():
                     content = sent.read(file).decode()
                     if content.startswith("Your team's work"):
-                        self.test.assertNotRegex(content,
-                                                 "Agreed|days? late|NOTE")
+                        self.test.assertNotRegex(
+                            content, "Agreed|days? late|NOTE (?!style)")
                     elif not file.endswith("/report.txt"):
                         self.test.assertEqual(content[:3], file[:3])  # its own
                         text += content

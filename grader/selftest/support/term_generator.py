@@ -328,15 +328,8 @@ class Term(Checks):
             found["more.json"] = "--late", {"extensions": until("more.json")}
         for file, rows in lab.points.items():
             found[file] = "--manual", term_tables.text(file, rows, self.order)
-        # A later entry that sets a score would replace a change of it.
-        changes = [
-            key for key, (value, _) in lab.overrides.items()
-            if key[1] in ("bonus",
-                          "curve") or key[1] == "style" and value[1] != "A"]
-        entries = [
-            (file, who, entry_of(name, kind, value))
-            for (who, kind), (value, file) in sorted(
-                lab.overrides.items(), key=lambda one: one[0] in changes)]
+        entries = [(file, who, entry_of(name, kind, value))
+                   for (who, kind), (value, file) in lab.overrides.items()]
         for who, work in lab.selected.items():
             entries.append(
                 (OVERRIDES[0], who, {"attempt": time(name, work.hours)}))

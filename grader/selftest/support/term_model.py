@@ -233,9 +233,9 @@ def _grade(facts, lab, student):
             or penalty(facts, lab, student, work.hours, False)[0] == 100:
         free = 0
     curve = for_all.get("curve",
-                        0) if author or has_points or "total" in own else 0
+                        0) if author or has_points else 0
     if "total" in own:
-        return (own["total"] + curve, most), free
+        return (own["total"], most), free
     final = max(earned - round(earned * percent / 100 + 1e-9, 2),
                 min(earned, personal))
     return PENDING if is_pending else (max(0, round(final + curve, 2)),
