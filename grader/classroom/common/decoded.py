@@ -18,7 +18,7 @@ class Formats(NamedTuple):
     dates: str = ""
 
     def encoding_of(self, name: str) -> str:
-        return self.encodings.get(name) or self.encodings.get(ANY_FILE, "")
+        return self.encodings.get(name, self.encodings.get(ANY_FILE, ""))
 
 
 def is_utf8(data: bytes) -> bool:

@@ -11,9 +11,8 @@ from .notice import Notice, identity_of
 # what to list of each warning's facts. about() adds the student as the first.
 _SUMMARIES: Dict[str, Tuple[str, str]] = {
     "refused": (
-        "these uploads could not be graded, and get 0. If the platform has an "
-        "earlier upload with code, put it in the download in place of the "
-        "last, and grade again", "{0}: {1}"),
+        "these uploads could not be graded, and get 0. To grade other files "
+        "instead, use --one FILE --student NAME", "{0}: {1}"),
     "late-without-time": (
         "Canvas flags these submissions as late but gives no time, so no "
         "penalty was applied. Enter the times in late-times.csv, and give "

@@ -78,6 +78,7 @@ class Sheet:
                           "workbook; save it as .xlsx or as 'CSV UTF-8'")
         self.sheet_names: List[str] = []  # of a workbook
         self.text, self.comma = "", ","
+        rows: Iterator[Row]
         if data.startswith(b"PK\x03\x04"):
             numbered, self.sheet_names = workbook.read(data, str(path))
             rows = (Row(cells, number) for number, cells in numbered)

@@ -1,7 +1,7 @@
 """Grades many submissions side by side.
 
-Each is a `grader/grade-class --one` in a process of its own, the very command
-that anybody could type on another machine. We hold the other end of its
+Work without a result gets a process, `grader/grade-class --one`. Equal work
+waits for that one, and copies its result. We hold the other end of the process's
 standard input: if we die, however suddenly, it ends too, and so do its nodes.
 """
 
@@ -16,7 +16,7 @@ import sys
 import tempfile
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from typing import Iterator, List, Optional, Sequence
+from typing import Dict, Iterator, List, Optional, Sequence
 
 from basics import privacy
 from conclave.common import surroundings
@@ -28,7 +28,7 @@ from ..intake.entries import Entry
 from ..results import store
 from . import grading
 from .cache import Options
-from .one import GRADED, KEPT, REFUSED, TROUBLE, Bench, _up_to_date
+from .one import GRADED, KEPT, REFUSED, TROUBLE, Bench, NeedsGrader, _up_to_date, grade_one
 
 COMMAND = grading.ROOT / "grader" / "grade-class"
 _TICK_S = 1.0
@@ -79,7 +79,7 @@ class Crew:
 
     def __init__(self, results: pathlib.Path, options: Options, jobs: int,
                  words: Sequence[str], progress: Progress, bench: Optional[Bench] = None):
-        """With a bench, a result that is up to date needs no process."""
+        """With a bench, work that has a result needs no process."""
         self._bench = bench
         self._results = results
         self._options = options
@@ -87,6 +87,7 @@ class Crew:
         self._words = list(words)     # more for each --one
         self._progress = progress
         self._ended: List[Ended] = []
+        self._turns: Dict[str, asyncio.Lock] = {}  # by work
 
     def run(self, jobs: Sequence[Job]) -> List[Ended]:
         """All of them. KeyboardInterrupt after having stopped what ran."""
@@ -125,11 +126,37 @@ class Crew:
             self._progress.ended(job.name, ended.line, ended.how == KEPT)
 
     async def _grade(self, job: Job) -> Ended:
-        kept = self._bench and _up_to_date(
-            replace(self._bench, again=True) if job.again else self._bench, job.entry)
-        if kept:
-            await asyncio.sleep(0)  # Signals are handled only between tasks.
-            return self._told(job, 0, f"{kept.how} {kept.line()}")
+        await asyncio.sleep(0)  # Signals are handled only between tasks.
+        try:
+            return self._reuse(job)
+        except NeedsGrader as need:
+            work = need.work or job.name
+        is_first = work not in self._turns
+        async with self._turns.setdefault(work, asyncio.Lock()):
+            if is_first:
+                return await self._start(job)
+        try:
+            return self._reuse(job)
+        except NeedsGrader:  # The first grade had trouble.
+            return await self._start(job)
+
+    def _reuse(self, job: Job) -> Ended:
+        """Raises NeedsGrader."""
+        if self._bench is None or self._bench.fresh:
+            raise NeedsGrader("")
+        bench = replace(self._bench, again=job.again, runs_grader=False)
+        outcome = _up_to_date(bench, job.entry)
+        if outcome is None and job.again:
+            raise NeedsGrader("")
+        try:
+            outcome = outcome or grade_one(bench, job.entry)
+        except NeedsGrader:
+            raise
+        except Exception:  # The process reports it, for this student only.
+            raise NeedsGrader("") from None
+        return self._told(job, 0, f"{outcome.how} {outcome.line()}")
+
+    async def _start(self, job: Job) -> Ended:
         with tempfile.NamedTemporaryFile("w", prefix="cv-entry-") as file:
             file.write(entry_json.dumps(job.entry))
             file.flush()
@@ -138,7 +165,7 @@ class Crew:
     async def _call(self, job: Job, words: Sequence[str]) -> Ended:
         process = await asyncio.create_subprocess_exec(
             sys.executable, "-B", str(COMMAND), "--one", *words, "--out",
-            str(self._results), "--student", job.entry.student, "--on-leash",
+            str(self._results), "--on-leash",
             *self._options.words(), *self._words, *["--again"] * job.again,
             stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.STDOUT, start_new_session=True)

@@ -16,14 +16,14 @@ import time
 import zipfile
 from typing import Dict, List
 
-from basics import privacy
+from basics import denied, privacy
 
 from ..common.trouble import Trouble
 from ..results import store
 from . import archives, entries
 from .gradescope_yaml import MAX_METADATA_BYTES, METADATA
 from .platforms import _flat_names, by_address
-from .unpack import MAX_ARCHIVE_BYTES
+from .unpack import MAX_ARCHIVE_BYTES, unreadable
 
 MAX_BYTES, MAX_MEMBERS = 8 << 30, 1_000_000  # of a download, unpacked
 _DAMAGED = ".damaged.json"  # in the extracted directory: member -> error
@@ -31,6 +31,8 @@ _DAMAGED = ".damaged.json"  # in the extracted directory: member -> error
 
 def opened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
     """The directory with the submissions; a zip goes below into. Trouble."""
+    if reason := denied.unreadable(path):
+        raise Trouble(reason)
     if path.is_file():
         path = _extracted(path, into)
     if not path.is_dir():
@@ -38,7 +40,7 @@ def opened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
                       "a directory with one directory or archive per student")
     inside = [one for one in path.iterdir()
               if not entries.is_clutter(one.name)]
-    if len(inside) == 1 and ((inside[0] / METADATA).is_file()
+    if len(inside) == 1 and (os.path.isfile(inside[0] / METADATA)
                              or any(map(by_address, inside[0].glob("*@*")))):
         path = inside[0]
     return _flattened(path, into)
@@ -87,7 +89,7 @@ def remove_others(into: pathlib.Path, used: pathlib.Path) -> None:
 
 
 def damage(entry: entries.Entry) -> str:
-    """Why the download lacks part of a submission; "" if it does not."""
+    """Why part of a submission cannot be read; "" if all of it can."""
     for path in entry.paths:
         for top in list(path.parents)[:2]:
             for name, error in (store.read_json(top / _DAMAGED) or {}).items():
@@ -95,7 +97,7 @@ def damage(entry: entries.Entry) -> str:
                     return (f"the download is damaged at "
                             f"{entries.printable(name)} ({error}); download "
                             "it again")
-    return ""
+    return unreadable(entry)
 
 
 def _extracted(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:

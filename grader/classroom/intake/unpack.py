@@ -244,7 +244,7 @@ def fingerprint(entry: Entry) -> str:
     return digest.hexdigest()
 
 
-def _unreadable(entry: Entry) -> List[str]:
+def unreadable(entry: Entry) -> str:
     """Names the first file of a submission that the user cannot read."""
     is_clone = any(said.clone for said in entry.people)
     skipped = set(_DROPPED) - ({".git"} if is_clone else set())
@@ -255,9 +255,10 @@ def _unreadable(entry: Entry) -> List[str]:
             paths += [os.path.join(where, name) for name in (*folders, *names)
                       if not name.startswith(_OF_FINDER)]
     for path in paths:
-        if not (os.access(path, os.R_OK) or os.path.islink(path)):
-            return [denied.unreadable(path)]
-    return []
+        access = os.R_OK | os.X_OK if os.path.isdir(path) else os.R_OK
+        if not (os.access(path, access) or os.path.islink(path)):
+            return denied.unreadable(path)
+    return ""
 
 
 def _names(folder: pathlib.Path) -> List[str]:

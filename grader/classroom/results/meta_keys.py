@@ -37,6 +37,7 @@ UPLOAD = (
     "attempt_times",            # by version
     "moodle_status",
     "clone",                    # see intake/platforms.py
+    "is_given",                 # by the staff; see given.py
     "handed_in",                # the newest file's time
     "absent",                   # only a roster or a team has the student
     "is_test_student")          # Canvas's

@@ -35,7 +35,7 @@ class Rerun(unittest.TestCase):
                 ROOT / "grader" / "grade-class", *args, "--secret",
                 top / "secret", "--world", "sim", "--allow-weak-sandbox"
             ],
-                                  text=True,
+                                  text=True, cwd=top,
                                   env={
                                       **os.environ, "CONCLAVE_COURSE":
                                       str(top / "course.ini")
@@ -56,7 +56,7 @@ class Rerun(unittest.TestCase):
         kept = [name for name, (status, points) in tests.items()
                 if status == "failed" and points]
         self.assertTrue(kept, tests)
-        output, *after = grade("--report", top / "out", "--rerun", "alice",
+        output, *after = grade("--report", "out", "--rerun", "alice",
                                kept[0])
         self.assertIn(f"{kept[0]} was rerun", output)
         self.assertEqual(after, [score, tests])

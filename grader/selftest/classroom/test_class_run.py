@@ -2,9 +2,13 @@
 kept, what was killed is done again with the same results, nothing stays
 running, and every trouble gets a sentence."""
 
+import asyncio
+import contextlib
+import io
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -18,6 +22,7 @@ from paths import ROOT, SUPPORT
 
 SLOW = 24
 
+from classroom import cli
 from classroom.grading import grading
 from classroom.results import store
 
@@ -178,6 +183,20 @@ class Grading(Class):
                 self.assertNotIn("twin", (folder / name).read_text())
         self.assertEqual(json.loads((folder / "result.json").read_text())
                          ["submission"], str(folder / "submission"))
+
+    def test_equal_work_starts_one_process(self):
+        for name in "twin-1", "twin-2", "twin-3":
+            shutil.copytree(self.handed / "ada", self.folder / "twins" / name)
+        start = mock.Mock(wraps=asyncio.create_subprocess_exec)
+        words = self.words(self.folder / "twins", "--twice", 0, "--jobs", 3)
+        with mock.patch("asyncio.create_subprocess_exec", start), \
+                mock.patch.dict(os.environ, self.env()), \
+                mock.patch("signal.signal"), \
+                contextlib.redirect_stdout(io.StringIO()):
+            cli.main(words[3:])
+        self.assertEqual((start.call_count, self.calls()), (1, 1))
+        self.assertEqual([result["score"] for _, result
+                          in self.results().values()], [2, 2, 2])
 
     def test_one_by_one_is_the_same_as_all_at_once(self):
         self.grade("--twice", 0)

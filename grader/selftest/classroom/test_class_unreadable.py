@@ -114,6 +114,15 @@ class Unreadable(Server):
         output = self.run_as(ASSISTANT, "class --lab rpc")
         self.assert_unreadable(output, "warning: .*ann/1-rpc")
         self.assertNotRegex(output, "ann/build|DS_Store")
-        meta = pathlib.Path("rpc/results/students/ann/meta.json").read_text()
-        self.assertIn("ann/1-rpc is unreadable", meta)
-        self.assertNotIn("ann/build", meta)
+        marks = self.table("rpc/results/marks.csv", "student")
+        self.assertEqual([marks[name]["final"] for name in ("ann", "bob")],
+                         ["", ""])
+        self.assertNotEqual(marks["cat"]["final"], "")
+
+    def test_a_directory_that_hides_its_files(self):
+        self.code("class/rpc-ann/a.c", 5)
+        for name in "class/rpc-ann", "class":
+            os.chown(name, INSTRUCTOR, EVERYONE)
+            os.chmod(name, 0o744)
+            self.assert_unreadable(self.run_as(
+                ASSISTANT, "class --lab rpc", statuses=[2]), "class.*")

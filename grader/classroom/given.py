@@ -1,0 +1,150 @@
+"""Files that the staff grades for a student: --one FILE --student NAME.
+
+They take the place of the student's last upload, with its name and its time,
+until a download has another upload of that student.
+
+    RESULTS/given/STUDENT/files/UPLOAD/    the files
+    RESULTS/given/STUDENT/given.json       the entry, and what it replaces
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import os
+import pathlib
+import tempfile
+from typing import Any, Dict, List, Mapping, Optional, Sequence
+
+from basics import privacy
+
+from . import admission
+from .common.trouble import Trouble
+from .intake import entries, entry_json, unpack
+from .intake.entries import Entry
+from .intake.platforms import Said
+from .marks import partners
+from .reports.inputs import Inputs, everyone
+from .results import pending, store, summary
+from .results.store import Graded
+from .roster import identity, matching
+
+GIVEN, _RECORD, _FILES = "given", "given.json", "files"
+
+
+def check_new(entry: Entry, inputs: Inputs, labs: Sequence[str]) -> None:
+    """Raises Trouble if a file's name would give a student a second row."""
+    if entry.people or admission.stored(inputs.results, entry.student).meta:
+        return
+    with contextlib.suppress(identity.Unknown):
+        row = _row_of(entry.student, inputs, labs)
+        if row.student != entry.student and not row.meta.get("absent"):
+            raise Trouble(
+                f"{entry.shown} seems to belong to {identity.label(row)}, who "
+                f"has an upload; to replace it, add --student {entry.student}")
+
+
+def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
+        labs: Sequence[str]) -> Entry:
+    """Keeps the files for the student of that name. Raises Trouble."""
+    try:
+        row = _row_of(name, inputs, labs)
+    except identity.Unknown as error:
+        if inputs.rosters or error.similar:
+            raise
+        row = Graded(entries.plain(name), inputs.results, {"absent": True})
+    place = inputs.results / GIVEN / row.student
+    entry = _entry(row.student, row.meta, place / _FILES)
+    replaces = row.meta.get("upload", "")
+    earlier = store.read_json(place / _RECORD)
+    if earlier and replaces == unpack.fingerprint(_load(place, earlier)):
+        replaces = earlier["replaces"]
+    privacy.mkdir(place.parent)
+    with tempfile.TemporaryDirectory(dir=place.parent, prefix=".") as scratch:
+        made = pathlib.Path(scratch, GIVEN)
+        files = made / _FILES / entry.paths[0].name
+        for line in unpack.unpack(Entry("", tuple(paths)), files):
+            print(f"note: {line}")
+        when = datetime.datetime.fromisoformat(
+            row.meta.get("handed_in") or entries.newest_time(paths))
+        for path in files.rglob("*"):
+            os.utime(path, (when.timestamp(), when.timestamp()))
+        store.write_json(made / _RECORD, {"replaces": replaces,
+                                          "entry": entry_json.dumps(entry)})
+        privacy.grant(made, place)
+        store.settle(made, place, None)
+    print(f"These files count for {identity.label(row)}"
+          + (", with the time of the upload that they replace" if replaces
+             else "") + f"; to undo that, delete {place} and grade again")
+    return entry
+
+
+def applied(found: Sequence[Entry], inputs: Inputs) -> List[Entry]:
+    """A download's entries, with the given files that still count."""
+    by_student = {entry.student: entry for entry in found}
+    for path in sorted(inputs.results.glob(f"{GIVEN}/*/{_RECORD}")):
+        record = store.read_json(path)
+        entry = _load(path.parent, record)
+        upload = by_student.get(entry.student)
+        if upload is None and (upload := _first_upload(entry, found, inputs)):
+            del by_student[upload.student]
+            by_student[entry.student] = upload.as_of(entry.student)
+        elif not upload or unpack.fingerprint(upload) == record["replaces"]:
+            by_student[entry.student] = entry
+    return list(by_student.values())
+
+
+def _row_of(name: str, inputs: Inputs, labs: Sequence[str]) -> Graded:
+    """The upload of the student or the team, or else the student's row."""
+    results = inputs.results
+    own = pending.with_pending(results, summary.read_all(results))
+    teams, _ = everyone(results, own, inputs, labs)
+    directory = identity.Directory(partners.members(teams))
+    row = directory.row(directory.find(name, "--student"))
+    team = next(team for team in teams if row in team.members)
+    uploads = [partners.submitter(upload) for upload in team.uploads]
+    if not uploads:
+        return row
+    home = partners.submitter(row)
+    home = home if home in uploads else uploads[-1]
+    return next(upload for upload in own if upload.student == home)
+
+
+def _entry(student: str, facts: Mapping[str, Any], top: pathlib.Path) -> Entry:
+    """The entry that `facts` describe, without its other attempts."""
+    people: Dict[str, Mapping[str, Any]] = {student: facts,
+                                            **facts.get("partner_ids", {})}
+    said = tuple(Said(name, own.get("id", ""), name=own.get("name", ""),
+                      ids=tuple(own.get("ids", ())),
+                      labels=tuple(own.get("labels", ())))
+                 for name, own in people.items())
+    name = next(iter(facts.get("paths", ())), student)
+    return Entry(student, (top.absolute() / name,), facts.get("id", ""),
+                 facts.get("late", False),
+                 "" if facts.get("absent") else facts.get("when", ""),
+                 tuple(people)[1:], said, version=facts.get("version", 0),
+                 serial=facts.get("serial", 0), is_given=True)
+
+
+def _load(place: pathlib.Path, record: Mapping[str, str]) -> Entry:
+    """The results may have moved since the entry was stored."""
+    entry = entry_json.loads(record["entry"])
+    return dataclasses.replace(
+        entry, paths=(place.absolute() / _FILES / entry.paths[0].name,))
+
+
+def _first_upload(entry: Entry, found: Sequence[Entry], inputs: Inputs
+                  ) -> Optional[Entry]:
+    """A student who had no upload may have one now, under another name."""
+    own = entry.people[0]
+    rows = [Graded(upload.student, inputs.results, upload.facts())
+            for upload in found]
+    for kept in inputs.rosters:
+        people = matching.match(kept.roster, rows).people
+        for upload in found:
+            person = people.get(upload.student)
+            if person and person.name == own.name and \
+                    {person.number, *person.ids} <= {"", own.id, *own.ids}:
+                return upload
+    return None
