@@ -12,6 +12,8 @@ import pathlib
 import tempfile
 from typing import List, Mapping, Optional, Sequence, Set
 
+from basics import on_disk
+
 from .common.trouble import Trouble
 from .grading import inspection
 from .intake.written_work import Wanted
@@ -69,7 +71,7 @@ def _has_sources(entry: Entry, one: Graded) -> bool:
     """Compares the files, for a result without the download's digest."""
     def sources(top: pathlib.Path) -> Set[bytes]:
         return {path.read_bytes() for path in top.rglob("*.c")
-                if path.is_file()}
+                if on_disk.is_file(path)}
 
     with tempfile.TemporaryDirectory(prefix="cv-class-") as name:
         with contextlib.suppress(Refused):
@@ -87,7 +89,7 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
     results = inputs.results
     rows = {one.student: one for one in pending.with_pending(results, [
         stored(results, path.parent.name)
-        for path in results.glob(f"{store.STUDENTS}/*/{store.META}")])}
+        for path in store.of_students(results, store.META)])}
     gradable = {name: entry.as_of(name)
                 for entry in sorted(entries, key=lambda entry: entry.when)
                 for name in entry.partners}

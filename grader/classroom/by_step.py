@@ -14,7 +14,7 @@ import pathlib
 from collections import Counter
 from typing import List, Sequence, Tuple
 
-from basics import step_names
+from basics import on_disk, step_names
 from conclave.course.course_file import CourseFile
 
 from .common.trouble import Trouble
@@ -36,8 +36,8 @@ def directory(options: argparse.Namespace, plan: CourseFile) -> pathlib.Path:
     out: pathlib.Path = options.out or home / f"{name}-steps"
     official = [lab.results.resolve() for lab in plan.sections.values()]
     for path in (out.resolve(), *out.resolve().parents):
-        is_graded = (path / store.STUDENTS).is_dir() and any(
-            (path / file).exists()
+        is_graded = on_disk.is_dir(path / store.STUDENTS) and any(
+            on_disk.exists(path / file)
             for file in (store.CLASS, store.REPORTED, "marks.csv"))
         if path in official or is_graded:
             raise Trouble(f"{path} is for official results, which --steps "

@@ -10,7 +10,7 @@ import pathlib
 import shutil
 from typing import Any, Dict, List, Mapping, Sequence
 
-from basics import privacy
+from basics import on_disk, privacy
 
 from . import admission
 from .intake.attempt import from_json
@@ -40,7 +40,7 @@ def join_renamed(results: pathlib.Path) -> List[str]:
         for former, name in split.items():
             _move_results(results, former, name,
                           name in listed.get("submissions", ()))
-        for path in results.glob(f"{store.STUDENTS}/*/{store.META}"):
+        for path in store.of_students(results, store.META):
             meta = store.read_json(path)
             _rename_in(meta, path.parent.name, known)
             store.write_json(path, meta)
@@ -63,7 +63,7 @@ def _join_history(results: pathlib.Path, split: Mapping[str, str]) -> None:
         if former in records:
             records[name] = records.pop(former) + records.get(name, [])
         saved = results / store.REPLACED / former
-        if saved.is_dir():
+        if on_disk.is_dir(saved):
             shutil.copytree(saved, saved.with_name(name), dirs_exist_ok=True)
             privacy.grant(saved.with_name(name), saved)
     for own in records.values():
@@ -76,9 +76,9 @@ def _move_results(results: pathlib.Path, former: str, name: str,
                   is_listed: bool) -> None:
     old = results / store.STUDENTS / former
     new = old.with_name(name)
-    if (old / store.META).exists():
+    if on_disk.exists(old / store.META):
         # A student who is now only a partner has no other results.
-        is_free = not (is_listed or (new / store.META).exists())
+        is_free = not (is_listed or on_disk.exists(new / store.META))
         store.settle(old, new if is_free else results / store.EARLIER / former,
                      None)
     for kind in store.AGAIN, store.REPLACED:

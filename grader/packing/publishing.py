@@ -10,6 +10,7 @@ import datetime
 import math
 from typing import List, Optional, Sequence, Tuple
 
+from basics import on_disk
 from classroom.common import trouble
 from classroom.marks import lateness
 from classroom.results import store
@@ -32,7 +33,8 @@ def _last_deadline(plan: CourseFile, section: Assignment
     late = lateness.parse_late(policy, f"{plan.path}: [lab {section.title}]")
     deadlines = [late.due, *late.extensions.values()]
     results = section.results
-    if (results / store.STUDENTS).is_dir():  # Its input files add extensions.
+    # Its input files add extensions.
+    if on_disk.is_dir(results / store.STUDENTS):
         from classroom.reports import standing  # These are slow to load.
         from classroom.reports.inputs import Inputs
         grades = standing.read(results, Inputs(results, plan).read())

@@ -13,6 +13,8 @@ import pathlib
 from dataclasses import dataclass, field
 from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
+from basics import on_disk
+
 from ..common.grouping import name_list
 from ..common.notice import notice
 from ..common.trouble import Trouble
@@ -56,7 +58,7 @@ class Posted:
         return self._results / f"{platform}.csv"
 
     def _exists(self, platform: str) -> bool:
-        return self.path(platform).exists()
+        return on_disk.exists(self.path(platform))
 
     def _save(self) -> None:
         store.write_json(self._results / store.POSTED, self._data)

@@ -7,6 +7,7 @@ import pathlib
 import tempfile
 from typing import Dict, Mapping, Sequence
 
+from basics import on_disk
 from basics.lab_names import name_of
 
 from ..intake import written_work, download, written
@@ -59,7 +60,7 @@ def _attempts(results: pathlib.Path, entry: Entry, upload: str,
             entry, attempt=attempt)
     for record in records:
         saved = history.files_of(results, entry.student, record.work)
-        if record.work and saved.is_dir():
+        if record.work and on_disk.is_dir(saved):
             found[f"{SAVED}/{record.work}"] = Entry(entry.student, (saved,))
     return found
 
@@ -77,7 +78,7 @@ def _has_code(entry: Entry, wanted: Wanted, results: pathlib.Path, key: str
         try:
             top, notes = written.gather(files, wanted.stages, wanted.labs,
                                         wanted.kit)
-            if any((top / stage).is_dir()
+            if any(on_disk.is_dir(top / stage)
                    and f"{stage}/ {AS_HANDED_OUT}" not in notes
                    for stage in wanted.stages
                    if name_of(stage) in wanted.labs):

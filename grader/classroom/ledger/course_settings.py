@@ -12,7 +12,7 @@ import os
 import pathlib
 from typing import Any, Dict, List, Sequence
 
-from basics import denied, privacy
+from basics import denied, on_disk, privacy
 from conclave.course.course_file import BadCourse, CourseFile, read
 from conclave.course.course_keys import LabKeys, keys_of
 
@@ -42,7 +42,7 @@ def _digests(plan: CourseFile, labs: Sequence[str]) -> Dict[str, str]:
                 values[f"[lab {section.title}] {name}"] = value
     # Each colleague has a separate copy of the tables that the file names.
     return {name: digest(value.read_bytes() if isinstance(value, pathlib.Path)
-                         and value.is_file() else value)
+                         and on_disk.is_file(value) else value)
             for name, value in values.items()
             if value not in (None, "", (), {})}
 

@@ -115,7 +115,7 @@ def of_class(grades: Class) -> List[Row]:
 def of_last_report(results: pathlib.Path) -> List[Row]:
     """For a directory without a ledger."""
     found = []
-    for path in sorted(results.glob(f"{store.STUDENTS}/*/{store.GRADE}")):
+    for path in store.of_students(results, store.GRADE):
         grade = store.read_json(path)
         source = path.parent.with_name(grade.get("with") or path.parent.name)
         work = (store.read_json(source / store.META) or {}).get("sha256")

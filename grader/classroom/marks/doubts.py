@@ -9,6 +9,7 @@ import pathlib
 import re
 from typing import Collection, Dict, Iterable, Iterator, List, Optional
 
+from basics import on_disk
 from conclave.common import times
 from conclave.course.course_file import Assignment, CourseFile
 from conclave.course.key_types import Partners
@@ -167,7 +168,7 @@ def about_course(plan: CourseFile, formats: Formats = Formats(),
     the students who dropped."""
     found = [*about_sections(plan, plan.sections), *_about_deadlines(plan)]
     directory = None
-    if plan.roster and plan.roster.is_file():
+    if plan.roster and on_disk.is_file(plan.roster):
         try:
             roster = people.read(
                 plan.roster, formats.encoding_of(plan.roster.name),
@@ -187,7 +188,7 @@ def about_course(plan: CourseFile, formats: Formats = Formats(),
                   lateness.odd_extension(times.latest(when, late.zone), late)]
     for name, lab in plan.sections.items():
         if directory is not None:
-            teams = _team_names(lab.partners, table_format[0])
+            teams = _team_names(lab.partners, formats)
             for where, names in (
                     (f"{_where(plan, name)}: extensions", lab.extensions),
                     (f"{_where(plan, '')}: extra_days", plan.extra_days)):
@@ -204,11 +205,12 @@ def about_course(plan: CourseFile, formats: Formats = Formats(),
     return list(dict.fromkeys(found))
 
 
-def _team_names(partners: Partners, encoding: str) -> identity.Index:
+def _team_names(partners: Partners, formats: Formats) -> identity.Index:
     names = identity.Index()
     if isinstance(partners, pathlib.Path):
         with contextlib.suppress(Trouble):  # _about_teams() gives the error.
-            teams, _ = team_table.read(partners, encoding)
+            teams, _ = team_table.read(partners,
+                                       formats.encoding_of(partners.name))
             names.add(0, [team[0].team for team in teams], ())
     return names
 

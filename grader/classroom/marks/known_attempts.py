@@ -11,6 +11,8 @@ import pathlib
 from typing import (AbstractSet, Dict, Iterator, List, Mapping, Optional,
                     Sequence, Tuple)
 
+from basics import on_disk
+
 from ..intake.attempt import (COMMIT, DOWNLOAD, FILES, MISSING, SAVED, TAG,
                               Attempt, from_json, graded_in)
 from ..results import inspections, history, pending, store
@@ -182,7 +184,8 @@ def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
             whens = record.times[-1:] or [""]
         if not record.work:
             attempt = attempt._replace(kind=MISSING)
-        elif not (history.files_of(results, last.home, record.work).is_dir()
+        elif not (on_disk.is_dir(history.files_of(results, last.home,
+                                                  record.work))
                   or _was_selected(upload, attempt)):
             # A refused upload has no files, and a clone has its commits.
             if record.content == record.work or meta.get("clone"):

@@ -12,6 +12,8 @@ from dataclasses import dataclass, field, replace
 from typing import (Any, Dict, Iterable, Iterator, List, Optional, Sequence,
                     Set, Tuple)
 
+from basics import on_disk
+
 from ..common import sheet
 from ..common.notice import notice
 from ..common.trouble import CONFLICT, Trouble
@@ -58,7 +60,7 @@ def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
                    comma: str) -> None:
     """A table for the staff to fill in, with partners next to each other. It
     is written only once."""
-    if not path.exists():
+    if not on_disk.exists(path):
         store.write_text(path, sheet.table([
             ["name", "id", heading, "comment"],
             *([real_name(one), one.student, "", ""]
@@ -83,7 +85,7 @@ def not_imported(results: pathlib.Path, kept: Sequence[Column]) -> List[str]:
         is_replaced = not imported and any(
             _is_interview(one) == (path.name == INTERVIEW_TEMPLATE)
             for one in kept)
-        if not path.is_file() or is_replaced:
+        if not on_disk.is_file(path) or is_replaced:
             continue
         try:
             entered = points(read(path)[0])

@@ -16,6 +16,7 @@ import pathlib
 import zlib
 from typing import Dict, List
 
+from basics import on_disk
 from conclave.common.failure import GraderError
 
 INDEX = ".index"
@@ -29,7 +30,7 @@ def kits(store: pathlib.Path) -> List[str]:
 def read(store: pathlib.Path, prefix: str = "") -> Dict[str, Dict[str, bytes]]:
     """Each kit's files whose names start with `prefix`, oldest kit first.
     Raises GraderError."""
-    if not store.exists():
+    if not on_disk.exists(store):
         return {}
     import zipfile  # A grade with today's tests does not need it.
     try:

@@ -10,6 +10,7 @@ import contextlib
 import pathlib
 from typing import Dict, List
 
+from basics import on_disk
 from conclave.common import times
 
 from ..common.notice import notice
@@ -47,7 +48,7 @@ def reported_times(results: pathlib.Path) -> Dict[str, str]:
 
 def save_edits(results: pathlib.Path) -> List[str]:
     """Call this before grades change. Returns a warning per saved version."""
-    if (results / _NAME).is_file():
+    if on_disk.is_file(results / _NAME):
         data = (results / _NAME).read_bytes()
         if (results / _DIGEST).read_text() != _digest(data):
             store.write_bytes(results / f"marks-edited-{_digest(data)}.csv",

@@ -9,6 +9,7 @@ import os
 import pathlib
 from typing import Dict, List, NamedTuple, Optional, Sequence
 
+from basics import on_disk
 from conclave.course.course_file import CourseFile
 
 from ..common.decoded import Formats
@@ -134,7 +135,7 @@ class Term:
             return None
         earlier = {_locate(inputs, name): name for name in late.earlier}
         missing = [name for path, name in earlier.items()
-                   if not (path / store.STUDENTS).is_dir()
+                   if not on_disk.is_dir(path / store.STUDENTS)
                    or path == results.resolve()]
         names = [os.path.basename(name) for name in late.earlier]
         known = inputs.sources.slip_days
@@ -176,7 +177,8 @@ def _locate(inputs: Inputs, name: str) -> pathlib.Path:
     places = [home / name, pathlib.Path(inputs.sources.locate(name))]
     if os.path.isabs(name):
         places = [*reversed(places), home.parent / os.path.basename(name)]
-    return next((one for one in places if one.is_dir()), places[0]).resolve()
+    return next((one for one in places if on_disk.is_dir(one)),
+                places[0]).resolve()
 
 
 def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],

@@ -8,6 +8,7 @@ import pathlib
 import re
 from typing import List, NamedTuple, Optional
 
+from basics import on_disk
 from conclave.common.failure import GraderError
 from conclave.course import markdown, deadline_steps
 from conclave.course.course_file import BadCourse
@@ -141,7 +142,7 @@ def rubrics(told: Class) -> List[str]:
     """Says where each deadline's rubrics are, and how their points convert."""
     lines = []
     for deadline, points, path in _announced(told):
-        if not (points and path.is_file()):
+        if not (points and on_disk.is_file(path)):
             continue
         answers = markdown.masked(path.read_text("utf-8", "replace"))
         stated = dict(_RUBRIC.findall(answers))

@@ -8,6 +8,7 @@ import contextlib
 import pathlib
 from typing import Dict, List
 
+from basics import on_disk
 from basics.atomic import replace_file
 
 from ..common import sheet
@@ -46,7 +47,7 @@ def _add_late_students(path: pathlib.Path, told: Class) -> None:
     uploaders = {partners.submitter(row) for row in told.rows
                  if late and row.meta.get("late")
                  and not lateness.submitted(row, late)}
-    if uploaders and not path.exists():
+    if uploaders and not on_disk.exists(path):
         store.write_text(
             path, sheet.table([["name", "id", "submitted"]], told.comma))
     _add_rows(path, told, {

@@ -17,6 +17,7 @@ import pathlib
 from dataclasses import dataclass, field
 from typing import Dict, FrozenSet, List, Optional, Sequence, Tuple
 
+from basics import on_disk
 from conclave.common.calendars import plain
 from conclave.course.course_file import CourseFile
 
@@ -49,7 +50,8 @@ def check(labs: Sequence[Lab], drop: int, out: pathlib.Path) -> None:
     """Trouble if the arguments of --term cannot give a table."""
     if drop >= len(labs):
         raise Trouble(f"--drop {drop} leaves none of {len(labs)} labs")
-    if out.is_dir() or out.suffix.lower() != ".csv" or not out.parent.is_dir():
+    if on_disk.is_dir(out) or out.suffix.lower() != ".csv" \
+            or not on_disk.is_dir(out.parent):
         raise Trouble(f"{out}: with --term, --out must be a CSV file in an "
                       "existing directory, such as term.csv")
     if len({results for results, _ in labs}) < len(labs):
@@ -135,7 +137,7 @@ def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
 
 def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
     done = [one for one in plan.sections.values()
-            if (one.results / store.STUDENTS).is_dir()]
+            if on_disk.is_dir(one.results / store.STUDENTS)]
     if not done:
         raise Trouble("--term needs results directories; name them, or grade "
                       "the labs that course.ini lists")
@@ -154,7 +156,7 @@ def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
 def _lab(word: str) -> Lab:
     """A results directory and its weight: "lab1-results=20"."""
     name, sign, text = word.rpartition("=")
-    if not sign or (pathlib.Path(word) / store.STUDENTS).is_dir():
+    if not sign or on_disk.is_dir(pathlib.Path(word) / store.STUDENTS):
         name, text = word, "1"
     try:
         weight = float(text.rstrip("% "))

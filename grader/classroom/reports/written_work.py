@@ -7,6 +7,7 @@ import pathlib
 import statistics
 from typing import Dict, List, NamedTuple, Sequence
 
+from basics import on_disk
 from basics.lab_names import name_of
 from conclave.common.failure import GraderError
 from conclave.course import documents, hours_spent
@@ -34,9 +35,8 @@ def _all_files(row: Graded) -> Dict[str, pathlib.Path]:
     found = {}
     for top in row.meta.get("written_work") or [
             (row.source or row.folder) / store.ANSWERS]:
-        for path in sorted(top.rglob("*")):
-            if path.is_file():
-                found[path.relative_to(top).as_posix()] = path
+        for path in on_disk.files_below(top):
+            found[path.relative_to(top).as_posix()] = path
     return found
 
 

@@ -14,6 +14,7 @@ import pathlib
 import re
 from typing import Any, Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
+from basics import on_disk
 from conclave.course import released, scoring
 from conclave.submissions import kit_files
 
@@ -41,7 +42,7 @@ class _Table(NamedTuple):
 
 def convert(results: pathlib.Path) -> None:
     """Changes nothing in a directory that is up to date. Trouble."""
-    if (results / _PEOPLE).exists() or (results / _MANUAL).exists():
+    if on_disk.exists(results / _PEOPLE) or on_disk.exists(results / _MANUAL):
         try:
             with store.locked(results, "convert"):
                 _convert_tables(results)
@@ -52,7 +53,7 @@ def convert(results: pathlib.Path) -> None:
                 "as its owner") from None
     # A directory that cannot be written gets no report, so it needs none.
     with contextlib.suppress(OSError):
-        if (results / store.MARKS).is_file():
+        if on_disk.is_file(results / store.MARKS):
             _add_records(results)
 
 
@@ -80,7 +81,7 @@ def _convert_tables(results: pathlib.Path) -> None:
     files += [file for file in index.get("files", ()) if file not in files]
     store.write_json(results / store.INDEX, {**index, "files": files})
     for path in (results / _PEOPLE, results / _MANUAL):
-        if path.exists():
+        if on_disk.exists(path):
             store.keep_copy(results, path.name, path.read_bytes())
             path.unlink()
 
@@ -197,22 +198,23 @@ def _points_rows(columns: Sequence[Json]) -> Rows:
 
 def _add_records(results: pathlib.Path) -> None:
     """Derives the records about the last report from its files."""
-    if not (results / store.MARKS_DIGEST).exists():  # up to kit 1.6
+    if not on_disk.exists(results / store.MARKS_DIGEST):  # up to kit 1.6
         data = (results / store.MARKS).read_bytes()
         store.write_text(results / store.MARKS_DIGEST,
                          "" if _is_edited(results) else store.digest(data)[:8])
-    if not (results / store.COPIED).exists():  # up to kit 1.15
+    if not on_disk.exists(results / store.COPIED):  # up to kit 1.15
         top = results / store.ANSWERS
         store.write_json(results / store.COPIED, [
             path.relative_to(top).as_posix()
             for path in top.glob("[0-9]*-*/*.md")
-            if (results / store.STUDENTS / path.stem).is_dir()])
-    has_upload = any((results / name).exists()
+            if on_disk.is_dir(results / store.STUDENTS / path.stem)])
+    has_upload = any(on_disk.exists(results / name)
                      for name in ("canvas.csv", "moodle.csv"))
-    if has_upload and not (results / store.POSTED).exists():  # up to kit 1.2
+    # up to kit 1.2
+    if has_upload and not on_disk.exists(results / store.POSTED):
         store.write_json(results / store.POSTED, {"old_grades": {
             path.parent.name: store.read_json(path).get("final")
-            for path in results.glob(f"{store.STUDENTS}/*/{store.GRADE}")}})
+            for path in store.of_students(results, store.GRADE)}})
 
 
 def _is_edited(results: pathlib.Path) -> bool:
@@ -231,7 +233,7 @@ def _is_edited(results: pathlib.Path) -> bool:
 
 def has_copied_inputs(results: pathlib.Path) -> bool:
     """Kits up to 1.4 copied --overrides and --late into the results."""
-    return (results / store.CLASS).exists() and any(
+    return on_disk.exists(results / store.CLASS) and any(
         str(graded.meta.get("kit")).partition("+")[0] in _COPYING_KITS
         for graded in store.each(results))
 

@@ -20,7 +20,7 @@ import shutil
 import zipfile
 from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence, Tuple
 
-from basics import privacy
+from basics import on_disk, privacy
 from basics.atomic import replace_file, replacing
 from conclave.course.scoring import Deduction, outcome_of, with_stack
 from conclave.reports import index_page, timeline
@@ -56,7 +56,7 @@ def write(folder: pathlib.Path, result: shown.Result, refused: str = "",
     result = at_home(result)
     view = shown.look(result)
     shutil.rmtree(place / store.PAGES, ignore_errors=True)
-    if result["labs"] and (source / store.PAGES).is_dir():
+    if result["labs"] and on_disk.is_dir(source / store.PAGES):
         privacy.mkdir(place / store.PAGES)
         _take_pages(source, place, view, result, there)
     _write_summaries(folder, view, refused)
@@ -69,7 +69,7 @@ def show_final(one: store.Graded, final: Final) -> None:
     is_adjusted = bool(final.steps) or \
         (final.score, final.max_score) != (one.score, one.max_score)
     wanted = json.dumps(final) * is_adjusted
-    if wanted == (stamp.read_text() if stamp.exists() else ""):
+    if wanted == (stamp.read_text() if on_disk.exists(stamp) else ""):
         return
     result = at_home(one.full())
     view = shown.look(adjusted(result, final) if is_adjusted else result)
@@ -114,7 +114,7 @@ def _write_summaries(folder: pathlib.Path, view: View, refused: str) -> None:
     replace_file(place / store.RESULT,
                  json.dumps(told, ensure_ascii=False) + "\n")
     (folder / store.TIMELINES).unlink(missing_ok=True)
-    if (place / store.PAGES).is_dir():
+    if on_disk.is_dir(place / store.PAGES):
         write_index(place / store.PAGES, told)
         timelines(folder)
 
@@ -122,7 +122,7 @@ def _write_summaries(folder: pathlib.Path, view: View, refused: str) -> None:
 def timelines(folder: pathlib.Path) -> Optional[pathlib.Path]:
     """The student's pages as a zip file; None if no test has a timeline."""
     path = folder / store.TIMELINES
-    if path.is_file():
+    if on_disk.is_file(path):
         return path
     pages = sorted((folder / store.FOR_STUDENT / store.PAGES).glob("*.html"))
     if len(pages) < 2:

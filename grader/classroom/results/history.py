@@ -12,7 +12,7 @@ import shutil
 from dataclasses import dataclass, field
 from typing import Dict, List, Optional
 
-from basics import privacy
+from basics import on_disk, privacy
 
 from ..common.trouble import Trouble
 from . import store
@@ -96,7 +96,8 @@ def files_of(results: pathlib.Path, student: str, work: str) -> pathlib.Path:
 def save_files(results: pathlib.Path, one: Graded) -> None:
     """Call this before other work replaces a result."""
     place = files_of(results, one.student, one.meta["sha256"])
-    if (one.folder / store.SUBMISSION).is_dir() and not place.exists():
+    if on_disk.is_dir(one.folder / store.SUBMISSION) \
+            and not on_disk.exists(place):
         privacy.mkdir(place.parent)
         partial = place.with_suffix(".part")
         shutil.copytree(one.folder / store.SUBMISSION, partial,

@@ -10,6 +10,8 @@ import hashlib
 import pathlib
 from typing import Any, Dict, List, Set
 
+from basics import on_disk
+
 from . import store
 
 _NAME = "inspected.json"
@@ -43,5 +45,6 @@ def written_work(results: pathlib.Path, student: str, key: str
 def all_written_work(results: pathlib.Path, student: str
                      ) -> List[pathlib.Path]:
     """The oldest first."""
-    return sorted((results / store.REPLACED / student).glob(f"{_WRITTEN}*"),
+    saved = on_disk.children(results / store.REPLACED / student)
+    return sorted((path for path in saved if path.name.startswith(_WRITTEN)),
                   key=lambda path: path.stat().st_mtime)

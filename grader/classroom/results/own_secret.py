@@ -10,13 +10,15 @@ import pathlib
 import secrets
 from typing import Optional
 
+from basics import on_disk
+
 from ..common.trouble import Trouble
 from . import owner, store
 
 
 def find(results: pathlib.Path) -> Optional[pathlib.Path]:
     path = results / store.OWN_SECRET
-    return path if path.is_file() else None
+    return path if on_disk.is_file(path) else None
 
 
 def create_if_new(results: pathlib.Path) -> Optional[pathlib.Path]:
@@ -24,7 +26,7 @@ def create_if_new(results: pathlib.Path) -> Optional[pathlib.Path]:
     path = results / store.OWN_SECRET
     store.create(results)
     with store.locked(results, "class"):
-        if not path.exists():
+        if not on_disk.exists(path):
             graded = owner.latest(results)
             if graded is None:
                 store.write_text(path, secrets.token_urlsafe(32) + "\n")

@@ -9,6 +9,7 @@ from __future__ import annotations
 import pathlib
 from typing import Iterator, List, Optional, Sequence
 
+from basics import on_disk
 from conclave.course.course_file import Assignment, CourseFile
 
 from ..common.trouble import Trouble
@@ -17,7 +18,7 @@ from . import pending, store
 
 def latest(results: pathlib.Path) -> Optional[store.Graded]:
     """The newest result in which tests ran."""
-    paths = sorted(results.glob(f"{store.STUDENTS}/*/{store.RESULT}"),
+    paths = sorted(store.of_students(results, store.RESULT),
                    key=_written, reverse=True)
     for path in paths:
         graded = store.read(path.parent)
@@ -41,8 +42,8 @@ def labs_of(results: pathlib.Path) -> List[str]:
 def is_of_course(results: pathlib.Path, plan: CourseFile) -> bool:
     """Whether a course file applies to the results."""
     course = pending.listed(results).get("course")
-    return not (results / store.CLASS).exists() or course == plan.name or \
-        not course and bool(labs_planned(results, plan))
+    return not on_disk.exists(results / store.CLASS) or course == plan.name \
+        or not course and bool(labs_planned(results, plan))
 
 
 def planned(results: pathlib.Path, plan: CourseFile) -> List[Assignment]:

@@ -110,7 +110,7 @@ class KnownStudents:
     def __init__(self, results: pathlib.Path):
         listed = pending.listed(results)
         metas = {path.parent.name: store.read_json(path) or {} for path
-                 in sorted(results.glob(f"{store.STUDENTS}/*/{store.META}"))}
+                 in store.of_students(results, store.META)}
         current = {name: listed.get("expected", {}).get(name)
                    or metas.get(name, {})
                    for name in listed.get("submissions", ())}

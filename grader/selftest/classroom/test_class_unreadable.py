@@ -2,12 +2,25 @@
 
 import os
 import pathlib
+import re
+import unittest
+from unittest import mock
 
 from intake_class import SCORES
+from paths import ROOT
 from staff_server import (ASSISTANT, CLOSED, EVERYONE, INSTRUCTOR, LABS,
                           PRIVATE, STAFF, Server, make_directory)
 
 SLOW = 4
+
+
+class Source(unittest.TestCase):
+    def test_no_check_of_results_hides_a_permission_error(self):
+        for package in "results", "marks", "reports", "ledger", "gradebooks":
+            for path in (ROOT / "grader/classroom" / package).glob("*.py"):
+                self.assertEqual(re.findall(
+                    r".*\.(?:exists|is_dir|is_file)\(\)", path.read_text()),
+                    [], f"{path} must use basics.on_disk")
 
 
 class Unreadable(Server):
@@ -90,6 +103,17 @@ class Unreadable(Server):
             self.grade(INSTRUCTOR, lab)
         self.assert_unreadable(self.run_as(ASSISTANT, "--report rpc/results"),
                                "election/results/marks.csv")
+
+    def test_an_earlier_lab_does_not_return_its_free_days(self):
+        self.grade(INSTRUCTOR)
+        os.chmod("rpc/results", 0o700)
+        with mock.patch.multiple(  # as in Python 3.14
+                pathlib.Path, exists=lambda path: os.path.exists(path),
+                is_dir=lambda path: os.path.isdir(path),
+                is_file=lambda path: os.path.isfile(path)):
+            for line in "election.zip --lab election", "--term --out t.csv":
+                self.assert_unreadable(
+                    self.run_as(ASSISTANT, line, 0, [2]), "rpc/results/.*")
 
     def test_a_clones_history(self):
         self.code("class/ds-rpc-ann/1-rpc/a.c", 5)
