@@ -11,7 +11,7 @@ from typing import Dict
 from conclave.course import markdown, tasks
 from conclave.course.discover import Course
 from conclave.course.itinerary import Itinerary
-from conclave.reports.summary import plural
+from conclave.common.plural import plural
 
 
 _SECTION = re.compile(r"^(?=## )", re.M)

@@ -19,7 +19,7 @@ from ..course.official import PlainSeeds
 from ..course.results import BOTH, Grade, TestResult, replace_file
 from ..course.spec import EXPLORATION, REAL
 from ..engine.explore import CRASHES, CRASHES_STRIDE
-from ..reports.telling import did_fail
+from ..explain.telling import did_fail
 
 
 class Failed(NamedTuple):

@@ -29,7 +29,6 @@ def make_order(
     settings: Settings,
     selection: Selection,
     failures: LastFailures,
-    memory_checks: bool,
 ) -> Order:
     chosen = selection.chosen
     seeds = first_seeds(settings)
@@ -93,7 +92,6 @@ def make_order(
         junit=settings.junit,
         html=settings.html,
         trace_hash=settings.trace_hash,
-        memory_checks=memory_checks,
         checks_calls=not trusts_calls,
         record_until_ms=settings.record_until,
         record_labs=record_labs,

@@ -14,7 +14,7 @@ from ..observed.lost_entries import Fate, LostEntries
 from ..observed.disk_events import Change, Crash, DiskHistory, Error, Event
 from ..observed.record import APPLY, Moment
 from ..processes import backtrace
-from ..reports import lost_text, disk_text
+from ..observed import lost_text, disk_text
 from . import last_fault
 
 DISK_LINES = 8  # the last operations of a node, among its log lines

@@ -10,8 +10,8 @@ from ..language.disk_settings import is_fault
 from ..language.story import Step
 from ..observed.disk_events import Crash, DiskHistory
 from ..observed.record import Moment, Record
-from ..reports import disk_text
-from ..reports.disk_text import End
+from ..observed import disk_text
+from ..observed.disk_text import End
 
 _SAME_TIME_US = 100  # The nodes of one power failure end within this time.
 

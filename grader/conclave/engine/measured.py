@@ -2,23 +2,22 @@
 
 from __future__ import annotations
 
-import pathlib
 from typing import Optional
 
 from ..common.failure import FAILED
+from ..course.kit_account import shown as short_path
 from ..course.results import TestResult
 from ..observed.measurement import Measurement
-from ..reports import plot
-from ..reports.explanation import short_path
+from .events import Pages
 
 
 def conclude(result: TestResult, measurement: Measurement,
-             pages: Optional[pathlib.Path]) -> None:
+             pages: Optional[Pages]) -> None:
     """Takes a run without a failure: unsafe code gets no figures."""
     figures = list(measurement.lines)
     if pages is not None:
         try:
-            page = plot.write(pages, result, measurement)
+            page = pages.write_plot(result, measurement)
         except OSError as error:
             figures.append(f"Cannot write the plot: {error.strerror}.")
         else:

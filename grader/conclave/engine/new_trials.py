@@ -112,7 +112,7 @@ def make(
             replaced=raft_rules._with_split_rules(lab.replaces),
             replay=_replay_command(order, node, test, world, seed),
             trace=order.replay,
-            html=order.html or order.pages,
+            html=order.pages,
             samples=order.official,
             history=order.history,
             processes=order.processes and is_simulated,

@@ -14,7 +14,7 @@ from ..language.node import Node
 from ..language.scene import Scene
 from ..observed.frames import Frame, Method
 from ..observed.history import listed
-from ..reports.summary import plural
+from ..common.plural import plural
 from ..worlds.real_node import RealNode
 
 _REASONS = {"cut": " on links that are cut", "loss": " at random",

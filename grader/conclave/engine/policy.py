@@ -2,7 +2,7 @@
 
 A grade is described by the conditions that hold for it, such as OFFICIAL or
 REPLAY. One table names the conditions that turn each feature off. `make learn`
-has no condition of its own: it sets Report.shows_verdicts_early.
+has no condition of its own: it sets Order.is_for_learn.
 """
 
 from __future__ import annotations

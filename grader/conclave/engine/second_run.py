@@ -8,6 +8,7 @@ so a time limit cuts both runs at about the same test.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Collection, List, Sequence
 
 from ..course.results import ON_REFERENCE, OWN, LabResult
@@ -25,9 +26,10 @@ def on_standby(trials: Sequence[Trial], labs: Collection[str]) -> List[Trial]:
             and trial.name in own and trial.name.partition("/")[0] in labs]
 
 
-def drop_if_skipped(lab: LabResult) -> None:
-    """Call this at the end, for a lab whose second run was on standby."""
+def without_skipped(lab: LabResult) -> LabResult:
+    """For a lab whose second run was on standby, when all tests have ended."""
     own = lab.run(OWN)
     if own and lab.run(ON_REFERENCE) and \
             all(test.passed for test in own.tests):
-        lab.runs, lab.skipped, lab.note = [own], [ON_REFERENCE], _NOTE
+        return replace(lab, runs=[own], skipped=[ON_REFERENCE], note=_NOTE)
+    return lab

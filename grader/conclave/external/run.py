@@ -2,53 +2,63 @@
 
 from __future__ import annotations
 
-import argparse
-import functools
 import os
 import pathlib
-import tempfile
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
+from .. import pipeline
 from ..course.discover import Course
+from ..course.results import Grade
 from ..course.spec import EXPLORATION, HUNTING, REAL
-from ..engine.grading import Grading, Order, grade_all
-from ..reports.explanation import Workspace
+from ..engine.grading import Grading
+from ..engine.order import Order
+from ..locate.locating import Guide
+from ..locate.workspace import Workspace
 from ..reports.report import Report
 from ..submissions.build import CHECKER, build_word
 from ..submissions.submission import BadSubmission
 from . import contract, history
 from .grading import NodeGrading
 
+if TYPE_CHECKING:
+    from ..command.grade_settings import Settings
 
-def grade(order: Order, options: argparse.Namespace, report: Report) -> int:
-    """Like grade_all, and obeys --node and --history. Raises BadSubmission
-    if they cannot be used with the selected tests."""
-    run = functools.partial(grade_all, report=report, kind=Grading)
-    if options.node is not None:
+
+def grade(
+    order: Order,
+    settings: Settings,
+    report: Report,
+    guide: Guide,
+    workspace: Workspace,
+) -> Grade:
+    """Obeys --node and --history. Raises BadSubmission if they cannot be used
+    with the selected tests."""
+    command = None
+    if settings.node is not None:
         order = _for_node(order)
-        report.workspace = Workspace(pages=order.html or order.pages)
-        run = functools.partial(
-            run,
-            kind=functools.partial(
-                NodeGrading, command=contract.read_command(options.node)
-            ),
+        workspace = Workspace(pages=workspace.pages)
+        command = contract.read_command(settings.node)
+    with pipeline.scratch() as scratch, pipeline.scratch() as directory:
+        recorded = directory / "history"
+        if settings.history is not None:
+            _check_history(order, settings.history)
+            order = replace(order, history=recorded)
+        grading = (
+            NodeGrading(order, report, scratch, command)
+            if command
+            else Grading(order, report, scratch)
         )
-    if options.history is None:
-        return run(order)
-    _check_history(order, options.history)
-    with tempfile.TemporaryDirectory(prefix="cv-history-") as directory:
-        recorded = pathlib.Path(directory, "history")
-        status = run(replace(order, history=recorded))
-        flavour = os.environ.get("FLAVOUR") or "release"
-        checker = order.root / build_word() / flavour / CHECKER
-        for line in history.export(
-            recorded,
-            options.history,
-            options.history_format or history.PORCUPINE,
-            checker,
-        ):
-            report.line(line)
-        return status
+        result = pipeline.grade(grading, report, guide, workspace)
+        if settings.history is not None:
+            flavour = os.environ.get("FLAVOUR") or "release"
+            report.lines(history.export(
+                recorded,
+                settings.history,
+                settings.history_format or history.PORCUPINE,
+                order.root / build_word() / flavour / CHECKER,
+            ))
+        return result
 
 
 def _for_node(order: Order) -> Order:

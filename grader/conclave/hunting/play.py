@@ -33,6 +33,7 @@ from ..course.results import OWN
 from ..course.spec import SIM, Lab, Test
 from ..engine import trial
 from ..language.cluster import Cluster
+from ..reports.pages import PageDirectory
 from ..worlds.sim_process import Simulator
 from .guard import Guard, silence
 
@@ -146,7 +147,8 @@ def _play(order: Dict[str, Any], spec: Test, guard: Guard, pipes: List[int]
         stack=OWN, binary=pathlib.Path(),
         proxy=pathlib.Path(order["simulator"]), seed=order["seed"], replay="",
         raft=True, sanitized=False,
-        trace=pages is not None, brief=True, world=SIM, html=pages,
+        trace=pages is not None, brief=True, world=SIM,
+        html=pages and PageDirectory(pages),
         judges=False, make_simulator=lambda *_: HandedSimulator(*pipes)))
     found = {"accuses": not result.passed, "expected": result.expected,
              "seen": result.observed, "line": sum(ended_at)}

@@ -1,6 +1,6 @@
 """Tells a grade what `make learn` knows: the code, the history and the route.
 
-reports/locating.py asks these questions, and explains each of them.
+locate/locating.py asks these questions, and explains each of them.
 """
 
 from __future__ import annotations
@@ -13,16 +13,17 @@ from typing import (TYPE_CHECKING, Callable, Collection, Dict, List, Optional,
 
 from basics import step_names
 
+from ..common import switches
 from ..course import tasks
 from ..course.course_file import CourseFile
 from ..course.discover import Course, stages_of, test_id
 from ..course.results import OWN, Grade, LabResult, TestResult
-from ..course.spec import HUNTING
+from ..course.spec import HUNTING, Lab
 from ..course.steps import Step
 from ..course.tasks import Task
-from ..reports import telling
+from ..explain import telling
 from ..reports.layout import Part
-from ..reports.locating import Guide, Place
+from ..locate.locating import Guide, Place
 from . import unwritten
 from .code import LabCode
 
@@ -42,7 +43,6 @@ class StudentGuide(Guide):
     is_local: bool = False  # If not, only the code is read.
     whole_labs: Collection[str] = ()
     show_progress: Callable[[str], None] = field(default=print)
-    _assessed: Dict[str, LabResult] = field(default_factory=dict)  # by folder
     by_lab: Dict[str, Progress] = field(default_factory=dict)
 
     def _progress(self, lab: str = "") -> Progress:
@@ -53,19 +53,19 @@ class StudentGuide(Guide):
                                         lab)
         return self.by_lab[lab]
 
-    def assess(self, lab: LabResult, is_final: bool = True) -> None:
+    def assess(self, lab: LabResult, is_final: bool = True) -> LabResult:
         if lab.name not in self.whole_labs or any(
                 run.build_log for run in lab.runs):
-            return
+            return lab
         try:
-            self._assess(lab, is_final)
+            return self._assess(lab, is_final)
         except Exception:
             if self.is_local:  # No upload may lose its grade for this advice.
                 raise
+            return lab
 
-    def _assess(self, lab: LabResult, is_final: bool) -> None:
+    def _assess(self, lab: LabResult, is_final: bool) -> LabResult:
         code = LabCode(self.root, self.submission / lab.folder)
-        self._assessed[lab.folder] = lab
         signs, untouched = set(), set()
         for task in tasks.of_lab(self.root / "labs" / lab.folder):
             if code.has_edited(task.new_code):
@@ -79,9 +79,31 @@ class StudentGuide(Guide):
             signs.update(step.id for step in steps
                          if step.task.code and progress.is_started(step))
             untouched.update(recent_edits.untouched(progress, steps, signs))
-            lab.skipped_steps = [step.task.label for step in steps
-                                 if step.id in progress.skipped - signs]
-        unwritten.assess(lab, signs, untouched, is_final)
+            lab = replace(lab, skipped_steps=[
+                step.task.label for step in steps
+                if step.id in progress.skipped - signs])
+        return unwritten.assess(lab, signs, untouched, is_final)
+
+    def is_unfinished(self, lab: Lab) -> bool:
+        """Whether a step has only stubs, or the history ends in the lab."""
+        if lab.name not in self.whole_labs:
+            return False
+        steps = [task for task in tasks.of_lab(self.root / "labs" / lab.folder)
+                 if task.code and not task.optional]
+        try:
+            code = LabCode(self.root, self.submission / lab.folder)
+            if not code.is_started or any(code.has_only_stubs(task.new_code)
+                                          for task in steps):
+                return True
+        except Exception:
+            if self.is_local:
+                raise
+        if not (self.is_local and steps):
+            return False
+        from .history import History
+        done = History(self._progress(lab.name)).done_steps()
+        return steps[-1].id not in done and any(
+            task.id in done for task in steps)
 
     def changed(self, lab: LabResult) -> Collection[str]:
         if not self.is_local:
@@ -124,8 +146,7 @@ class StudentGuide(Guide):
                 or not lab.is_begun or failure and failure.kind == HUNTING \
                 or len(stages_of(self.root / "labs", lab.folder)) < 2:
             return None
-        from ..engine import suspects  # A passing check does not need these.
-        from . import earlier_labs
+        from . import earlier_labs  # A passing check does not need it.
         progress = self._progress(lab.name)
         above = progress.itinerary.step_of(lab.name, step)
         blamed = failure and failure.culprit or ""
@@ -138,7 +159,7 @@ class StudentGuide(Guide):
                 failure and telling.passes_on_reference(lab, failure))
         # Without a failure here, no written step below may fail either.
         args = blamed, failure is None
-        may_run = suspects.is_enabled()
+        may_run = switches.is_on(switches.SUSPECTS)
         with contextlib.suppress(KeyboardInterrupt):  # The report follows.
             if may_run and not are_cleared:
                 earlier_labs.check_until_first(progress, above,
@@ -175,7 +196,7 @@ class StudentGuide(Guide):
         progress.note_passed(seen - incomplete - unchecked)
         if any(lab.is_begun and lab.has_unwritten_tests and all(
                 step.lab != lab.name for step in progress.steps)
-                for lab in self._assessed.values()):
+                for lab in self._whole(grade).values()):
             return None  # The student works on a lab that is not on the route.
         # A grade of a lab or a part has no test of a task whose check gives no
         # points. Such a task counts as passed if the task after it does.
@@ -201,6 +222,10 @@ class StudentGuide(Guide):
         return Place(action="pack your work.", command="make submission") \
             if is_workspace else None
 
+    def _whole(self, grade: Grade) -> Dict[str, LabResult]:
+        return {lab.folder: lab for lab in grade.labs
+                if lab.name in self.whole_labs}
+
     def _steps_in(self, grade: Grade, courses: Sequence[Course]
                   ) -> Tuple[Set[str], Set[str], Set[str]]:
         """The steps with a test that passed, with a graded test that did not,
@@ -211,7 +236,7 @@ class StudentGuide(Guide):
         for course in courses:
             if course.lab.folder not in graded:
                 continue
-            lab = self._assessed.get(course.lab.folder)
+            lab = self._whole(grade).get(course.lab.folder)
             directory = self.root / "labs" / course.lab.folder
             for test in course.lab.with_checks(course.tests):
                 task = tasks.step_of(directory, test)

@@ -12,11 +12,11 @@ import signal
 import tempfile
 from typing import Callable
 
+from ..common import switches
 from ..course import discover, trust
 from ..course.results import ON_REFERENCE, OWN
 from ..course.spec import SIM
 from ..diagnosis import valgrind
-from ..engine import diagnose
 from ..submissions import reference
 from ..submissions.build import Builder
 from ..submissions.memcheck import ASAN, VALGRIND, MemcheckBuild, Unavailable
@@ -42,7 +42,7 @@ def build(root: pathlib.Path, directory: pathlib.Path, name: str,
         simulator = builder.tools([SIM])[SIM]
         builder.node(labs[name], labs, Submission(
             directory, root, list(labs.values()), [name]), stack, [SIM])
-        if os.environ.get(diagnose.SWITCH) == "0":
+        if not switches.is_on(switches.MEMORY_CHECKS):
             return
         node = MemcheckBuild(builder, builder.recipes[name, stack], simulator)
         for tool in [ASAN] + ([VALGRIND] if valgrind.is_installed() else []):

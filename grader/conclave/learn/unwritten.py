@@ -8,16 +8,18 @@ extends a function gives none. If it fails first, its failure is shown.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Collection, Dict, List, Optional, Sequence
 
 from ..course import tasks
-from ..course.results import LabResult
+from ..course.results import LabResult, Run
 from ..course.tasks import Task
-from ..reports import failure_lead, telling
+from ..explain import telling
+from ..locate import failure_lead
 
 
 def assess(lab: LabResult, begun: Collection[str], untouched: Collection[str],
-           is_final: bool) -> None:
+           is_final: bool) -> LabResult:
     """The ids in `begun` show work, and those in `untouched` show none. Until
     `is_final`, no verdict counts, and only skipped steps' tests are marked."""
     steps = telling.required_steps(lab)
@@ -30,19 +32,21 @@ def assess(lab: LabResult, begun: Collection[str], untouched: Collection[str],
         later = steps
     evidence = next((at for at, step in enumerate(later)
                      if not lab.is_begun or step.id in untouched), None)
-    lab.doubtful_step = ""
+    doubtful = ""
     if failed and failed in later[:evidence]:
         later = later[later.index(failed) + 1:]
         if evidence is not None and failed.code:  # Some steps only test.
-            lab.doubtful_step = failed.label
+            doubtful = failed.label
     if evidence is None:
         later = []
     else:  # A course may grade optional steps, which come last.
         every = tasks.of_lab(telling.assignment(lab).parent)
         later = later + [step for step in every
                          if step.optional and step.id not in begun]
-    lab.unwritten_steps = [*lab.skipped_steps, *(step.label for step in later)]
-    _mark_tests(lab, lab.unwritten_steps if is_final else lab.skipped_steps)
+    labels = [*lab.skipped_steps, *(step.label for step in later)]
+    waiting = labels if is_final else lab.skipped_steps
+    return replace(lab, unwritten_steps=labels, doubtful_step=doubtful,
+                   runs=[_marked(lab, run, waiting) for run in lab.runs])
 
 
 def _first_failed(lab: LabResult, steps: Sequence[Task]) -> Optional[Task]:
@@ -68,13 +72,11 @@ def _passed_before(lab: LabResult, steps: Sequence[Task], failed: Task
     return found
 
 
-def _mark_tests(lab: LabResult, labels: Collection[str]) -> None:
-    for run in lab.runs:
-        waiting = set()
-        for test in run.with_check:
-            step = failure_lead.check_of(lab, test)
-            if step and step.label in labels and test.counts:
-                waiting.add(test.name)
-        for test in run.with_check:
-            test.unwritten = not test.passed and (
-                test.name in waiting or test.needs in waiting)
+def _marked(lab: LabResult, run: Run, labels: Collection[str]) -> Run:
+    waiting = set()
+    for test in run.with_check:
+        step = failure_lead.check_of(lab, test)
+        if step and step.label in labels and test.counts:
+            waiting.add(test.name)
+    return run.map(lambda test: test.but(unwritten=not test.passed and (
+        test.name in waiting or test.needs in waiting)))

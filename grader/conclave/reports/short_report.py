@@ -10,11 +10,11 @@ from typing import List
 from ..course.results import TestResult
 from ..course.spec import HUNTING
 from ..language.node import KEEPS_RUNNING
+from ..locate.workspace import Workspace
 from ..observed.exchanges import frames_in
 from ..observed.listing import named_in
 from . import layout, explanation
 from .layout import Part
-from .explanation import Workspace
 
 _UNWRAPPED = 1 << 20  # columns
 

@@ -15,11 +15,3 @@
 
 reports/page/debugger/ shows the data.
 """
-
-import os
-
-SWITCH = "CONCLAVE_STEPS"  # 0 in the environment turns recording off
-
-
-def is_enabled() -> bool:
-    return os.environ.get(SWITCH) != "0"

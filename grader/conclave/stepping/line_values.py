@@ -16,7 +16,7 @@ from typing import (Any, Container, Dict, FrozenSet, Iterator, List,
                     NamedTuple, Sequence, Set, Tuple)
 
 from ..common import c_source
-from ..reports.summary import plural
+from ..common.plural import plural
 from .outcomes import Outcomes
 from .visits import Call, Host, Value, Visit, Visits, host_of
 from .trail import LOCAL_WRITE, RESULT, RESUME, RETURN, WAIT, WRITE

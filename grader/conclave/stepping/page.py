@@ -9,28 +9,32 @@ why.
 from __future__ import annotations
 
 import codecs
+import io
 import pathlib
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, Tuple
+from dataclasses import replace
+from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from basics.lab_names import name_of
 
+from ..common import switches
 from ..common.failure import GraderError
 from ..course.results import Grade, LabResult, TestResult, replace_file
-from ..course.spec import SIM
+from ..course.spec import SIM, Test
 from ..diagnosis.sources import short_path
-from ..reports import telling, timeline
+from ..engine.order import Order
+from ..engine.single import SingleTest
+from ..engine.trial import Trial, run_sim
+from ..explain import telling
+from ..reports import timeline
+from ..reports.pages import PageDirectory
 from ..reports.report import Report
 from ..submissions.build import Builder, Recipe
 from ..submissions.memcheck import MemcheckBuild, Unavailable
-from . import is_enabled, opening, steps
+from . import opening, steps
 from .dwarf import BadDwarf
 from .program import Program, Source
 from .recording import NotRecorded
-
-if TYPE_CHECKING:
-    from ..engine.order import Order
-    from ..engine.trial import Trial
 
 
 def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
@@ -38,7 +42,7 @@ def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
     """Rewrites at most one page."""
     chosen = _chosen(order, grade)
     if chosen is None or order.official or grade.interrupted \
-            or not is_enabled():
+            or not switches.is_on(switches.STEPS):
         return
     lab, test = chosen
     trial = next((one for one in trials if one.world == SIM and one.scripts
@@ -46,7 +50,8 @@ def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
     if trial is None or trial.html is None or test.hidden or \
             not (test.passed or test.world == SIM and test.page):
         return
-    page = trial.html / timeline.file_name(test.name, SIM, test.stack)
+    name = timeline.file_name(test.name, SIM, test.stack)
+    page = trial.html.directory / name
     if test.passed and page.exists():
         report.line(f"Step through this run: {short_path(page)}")
     with suppress(KeyboardInterrupt, OSError):
@@ -65,6 +70,22 @@ def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
         replace_file(page, timeline.render(data))
         report.recorded(test, data)
     report.clear()
+
+
+def of_test(built: SingleTest, test: Test) -> str:
+    """Runs a test on a build, and returns the HTML of its page."""
+    scratch = built.builder.run
+    trial = replace(built.trial, spec=test, trace=True,
+                    html=PageDirectory(scratch))
+    page = scratch / timeline.file_name(trial.name, SIM, trial.stack)
+    page.unlink(missing_ok=True)
+    result = run_sim(trial)
+    if not page.exists():
+        raise GraderError(result.observed)
+    grade = replace(built.grade,
+                    labs=[built.grade.labs[0].map(lambda _: result)])
+    add(built.order, grade, built.builder, [trial], Report(io.StringIO()))
+    return page.read_text(encoding="utf-8")
 
 
 def _chosen(order: Order,

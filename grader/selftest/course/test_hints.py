@@ -12,7 +12,7 @@ from conclave.common.failure import CRASHED, GraderError
 from conclave.course import discover, tasks
 from conclave.course.results import LabResult, Run, TestResult
 from conclave.language.cluster import Cluster
-from conclave.reports import telling
+from conclave.explain import telling
 from paths import ROOT
 
 README = """# Lab 0

@@ -5,15 +5,16 @@ import io
 import pathlib
 import random
 import unittest
+from dataclasses import replace
 from unittest import mock
 
-from conclave import learn_worker
+from after_grade import learn_outcome, show
 from conclave.course import discover
 from conclave.course.results import (ON_REFERENCE, OWN, Grade, LabResult, Run,
                                      TestResult)
-from conclave.engine import culprit, extra_runs
+from conclave.explain import culprit, extra_runs
 from conclave.engine.trial import Trial
-from conclave.reports import telling
+from conclave.explain import telling
 from conclave.reports.report import Report
 from paths import ROOT
 
@@ -109,7 +110,7 @@ def two_runs(points=1, supplied=True, **more):
         Run(ON_REFERENCE, [result("passed", ON_REFERENCE, points)])],
         folder="3-replication", partly_supplied=["2-election"],
         supplied={"election": supplied})
-    lab.prefer_passing_checks()
+    lab = replace(lab, preferred=lab.stack_with_passing_checks())
     return Grade([lab], 1, "labs")
 
 
@@ -161,7 +162,7 @@ class WrongVote(unittest.TestCase):
 
     def test_the_vote_is_no_reason_to_blame_another_lab(self):
         output = io.StringIO()
-        Report(output).results(two_runs(culprit="1-rpc", wrong_voter=1))
+        show(Report(output), two_runs(culprit="1-rpc", wrong_voter=1))
         self.assertIn("your 1-rpc: the failure disappears", output.getvalue())
 
 
@@ -178,7 +179,7 @@ class Remarks(unittest.TestCase):
                           "replaces that lab."}
         for found, remark in remarks.items():
             grade, output = two_runs(culprit=found), io.StringIO()
-            Report(output).results(grade)
+            show(Report(output), grade)
             shown = one_line([output.getvalue()])
             self.assertIn(f"agree (with your earlier labs) {remark}", shown)
             self.assertEqual(shown.lower().count("the bug"), 1)
@@ -189,15 +190,12 @@ class Remarks(unittest.TestCase):
 
     def test_done_and_failed_each_name_their_code(self):
         """A supplied lab also counts if the failing check gives no points."""
-        with mock.patch("os.dup2"):
-            report = learn_worker.JsonReport(100)
-        self.addCleanup(report._pipe.close)
         for points in 1, 0:
-            outcome = report._outcome(two_runs(points))
+            outcome = learn_outcome(two_runs(points))
             self.assertEqual(list(outcome.passed.values()), [True])
             self.assertEqual(outcome.tally,
                              "1 of 1 test passed with the supplied 2-election")
             self.assertRegex(one_line(outcome.problem),
                              r"^FAILED .* \(with your earlier labs\)")
-        outcome = report._outcome(two_runs(0, supplied=False))
+        outcome = learn_outcome(two_runs(0, supplied=False))
         self.assertEqual(outcome.tally, "0 of 1 test passed")

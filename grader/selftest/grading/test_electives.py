@@ -52,7 +52,7 @@ class Electives(unittest.TestCase):
     def test_only_a_grade_of_the_whole_course_says_that_they_are_left_out(self):
         def notes(*names):
             report = Report(io.StringIO())
-            with mock.patch.object(cli, "grade_all", return_value=0):
+            with mock.patch.object(cli, "_grade_until_done", return_value=0):
                 self.assertEqual(cli.main([*names, "--solution"], report), 0)
             return " ".join(report.notes)
 

@@ -5,15 +5,17 @@ import io
 import json
 import pathlib
 import unittest
+from dataclasses import replace
 from unittest import mock
 
 from adapters import common, shown, text
-from conclave import learn_worker
+from after_grade import learn_outcome, show
 from conclave.course import tasks
 from conclave.course.results import (ON_REFERENCE, OWN, Grade, LabResult, Run,
                                      TestResult)
-from conclave.reports import failure_lead, locating, telling
-from conclave.reports.explanation import Workspace
+from conclave.explain import telling
+from conclave.locate import failure_lead, locating
+from conclave.locate.workspace import Workspace
 from conclave.reports.report import Report
 from paths import ROOT
 
@@ -38,9 +40,7 @@ def lab_of(*tests, stubs=(), folder=LAB.name):
 def ending(lab, submission=ROOT / "labs"):
     """The report from its score on, in one line."""
     output = io.StringIO()
-    report = Report(output)
-    report.workspace = Workspace(submission)
-    report.results(Grade([lab], 1, "labs"))
+    show(Report(output), Grade([lab], 1, "labs"), Workspace(submission))
     return " ".join(output.getvalue().rpartition("\nScore: ")[2].split())
 
 
@@ -87,9 +87,8 @@ class LastLines(unittest.TestCase):
         for test in (result("swarm", part="C"), result("unlisted"),
                      result("wins_once", is_generated=True)):
             output = io.StringIO()
-            report = Report(output)
-            report.workspace = Workspace(ROOT / "labs")
-            report.results(Grade([lab_of(test)], 1, "labs"))
+            show(Report(output), Grade([lab_of(test)], 1, "labs"),
+                 Workspace(ROOT / "labs"))
             self.assertNotRegex(output.getvalue(), r"Step \d|TASK=")
             self.assertIn("Run: make learn LAB=election", output.getvalue())
 
@@ -126,7 +125,7 @@ class LastLines(unittest.TestCase):
         for lab, step in (
                 (lab_of(result("stands"), stubs=["4a"]), "request-votes"),
                 (lab_of(result("campaigns_again")), "request-votes")):
-            lab.unchecked_steps = ["3", "4a", "4b"]
+            lab = replace(lab, unchecked_steps=["3", "4a", "4b"])
             self.assert_leads(lab, step, "This test belongs to {}")
 
     def test_a_stub_before_a_written_step_may_be_an_unused_helper(self):
@@ -165,15 +164,14 @@ class LastLines(unittest.TestCase):
         for columns, path, count in ((120, "/a", 2), (120, "labs", 1),
                                      (40, "/my work/" + "x" * 50, 3)):
             output = io.StringIO()
-            report = Report(output, (columns, 40))
-            report.workspace = Workspace(ROOT / path)
-            report.results(grade)
+            workspace = Workspace(ROOT / path)
+            show(Report(output, (columns, 40)), grade, workspace)
             *advice, last = (
                 output.getvalue().rpartition("\nNext: ")[2].splitlines())
             self.assertEqual(len(advice) + 1, count)
             self.assertTrue(all(len(line) <= columns for line in advice))
             self.assertTrue(
-                last.endswith(f"Run: {report.workspace.learn_command} "
+                last.endswith(f"Run: {workspace.learn_command} "
                               "TASK=election/count-votes"))
 
     def test_without_a_step_the_test_is_named(self):
@@ -211,23 +209,23 @@ class Order(unittest.TestCase):
 
 class Learn(unittest.TestCase):
     def test_the_screen_names_a_step_other_than_the_checked_one(self):
-        with mock.patch("os.dup2"):
-            report = learn_worker.JsonReport(200)
-        self.addCleanup(report._pipe.close)
-        report.workspace = Workspace(ROOT / "labs")
         for name, count in ("campaigns_again", 1), ("times_out", 0):
-            outcome = report._outcome(Grade([lab_of(result(name))], 1, "labs"))
+            outcome = learn_outcome(Grade([lab_of(result(name))], 1, "labs"),
+                                    Workspace(ROOT / "labs"), 200)
             parts = [part.text for part in outcome.parts]
             for lines in outcome.problem, parts:
                 self.assertEqual(" ".join(" ".join(lines).split()).count(
                     "Run: make learn TASK=election/time-out"), count)
 
 
+def located(lab):
+    return locating.locate(Grade([lab], 1, "labs", official=True),
+                           locating.Guide(), Workspace()).grade
+
+
 class Feedback(unittest.TestCase):
     def view(self, lab):
-        lab.next_step = locating.for_feedback(lab)
-        return shown.look(json.loads(json.dumps(
-            Grade([lab], 1, "labs").as_json())))
+        return shown.look(json.loads(json.dumps(located(lab).as_json())))
 
     def test_the_text_and_the_platforms_name_the_step(self):
         view = self.view(lab_of(result("adopts_term", "passed"),
@@ -240,15 +238,15 @@ class Feedback(unittest.TestCase):
 
     def test_hidden_tests_do_not_change_it(self):
         for public in (), (result("wins_once"),):
-            found = [locating.for_feedback(lab_of(
-                result("secret", status, hidden=True, step="1"), *public))
-                for status in ("passed", "failed")]
+            found = [located(lab_of(
+                result("secret", status, hidden=True, step="1"), *public)
+            ).labs[0].next_step for status in ("passed", "failed")]
             self.assertEqual(found[0], found[1])
             self.assertEqual(bool(found[0]), bool(public))
 
     def test_an_earlier_lab_that_does_not_build_leaves_the_step(self):
         salvaged = lab_of(result("adopts_term"), result("wins_once"))
-        salvaged.runs[0].compile_errors = ["error"]
+        salvaged.runs[0].compile_errors.append("error")
         unbuilt = lab_of(result("adopts_term", "not_built", was_run=False),
                          result("wins_once", "not_built", was_run=False))
         for lab in salvaged, unbuilt:
@@ -257,14 +255,14 @@ class Feedback(unittest.TestCase):
                 result("wins_once", stack=ON_REFERENCE)]))
             self.assertIn("election/count-votes is the first",
                           text.render(self.view(lab)))
-            lab.runs[1].compile_errors = ["an error in this lab"]
-            self.assertEqual(locating.for_feedback(lab), {})
+            lab.runs[1].compile_errors.append("an error in this lab")
+            self.assertEqual(located(lab).labs[0].next_step, {})
 
     def test_only_a_failure_of_this_labs_code_names_a_step(self):
         on_both, uncompiled = (lab_of(result("wins_once")) for _ in range(2))
         on_both.runs.append(Run(ON_REFERENCE, [
             result("wins_once", "passed", stack=ON_REFERENCE)]))
-        uncompiled.runs[0].compile_errors = ["error"]
+        uncompiled.runs[0].compile_errors.append("error")
         for lab in (on_both, uncompiled,
                     lab_of(result("wins_once", "grader_error")),
                     lab_of(result("wins_once", was_run=False))):

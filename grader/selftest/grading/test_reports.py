@@ -9,6 +9,7 @@ import tempfile
 import unittest
 from xml.etree import ElementTree
 
+from after_grade import show
 from conclave import cli
 from conclave.common.failure import GraderError
 from conclave.course import discover, results
@@ -167,8 +168,7 @@ class Screen(unittest.TestCase):
         report = Report(stream)
         for test in one.all_tests():
             report.test_ended(test)
-        report.failures(one)
-        report.table(one)
+        show(report, one)
         return stream.getvalue()
 
     def test_a_mistake_in_a_stage_below_is_explained(self):

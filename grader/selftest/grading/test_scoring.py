@@ -94,7 +94,7 @@ class Rule(unittest.TestCase):
         lab = lab_of([result("a", 2, "crashed"), result("b", 3, "failed"),
                       result("a", 2, stack=REFERENCE, own=True),
                       result("b", 3, stack=REFERENCE)])
-        results.award(lab.runs)
+        lab = dataclasses.replace(lab, runs=results.award(lab.runs))
         self.assertEqual((lab.counted.stack, lab.score), (REFERENCE, 3))
         self.assertEqual([(one.stack, one.status)
                           for one in lab.counted.tests],
@@ -131,7 +131,7 @@ class NewWork(unittest.TestCase):
 
     def test_every_report_says_why_a_step_did_not_pay(self):
         lab = lab_of(self.step("failed", "failed"))
-        results.award(lab.runs)
+        lab = dataclasses.replace(lab, runs=results.award(lab.runs))
         grade = results.Grade([lab], 1, "")
         view = shown.look(grade.as_json())
         reason = ("The passed tests of lab/2 give their 4 points only after "
@@ -183,7 +183,7 @@ class Properties(unittest.TestCase):
             lab = lab_of(tests)
             written = lab.as_json()
             for _ in range(2):
-                results.award(lab.runs)
+                lab = dataclasses.replace(lab, runs=results.award(lab.runs))
                 self.assertEqual(lab.as_json(), written)
                 self.assertEqual({run.stack: run.score for run in lab.runs},
                                  written["stacks"])

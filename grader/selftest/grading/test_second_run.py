@@ -51,9 +51,8 @@ def grade(failing, skippable):
         Run(stack, [result for result in ended if result.stack == stack
                     and result.name.startswith(lab)]) for stack in STACKS])
             for lab in LABS]
-    for lab in labs:
-        if lab.name in skippable:
-            second_run.drop_if_skipped(lab)
+    labs = [second_run.without_skipped(lab) if lab.name in skippable else lab
+            for lab in labs]
     return [lab.as_json() for lab in labs], ended
 
 

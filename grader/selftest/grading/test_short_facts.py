@@ -16,7 +16,8 @@ from conclave.language.story import Story
 from conclave.observed import exchanges, waits
 from conclave.observed.frames import (Frame, Method, encode_reply,
                                       encode_request)
-from conclave.reports import explanation, state_table
+from conclave.engine import state_table
+from conclave.reports import explanation
 from conclave.worlds import sim_end
 
 GCC = """\

@@ -18,7 +18,7 @@ from paths import ROOT
 
 UNNEEDED = {"_ssl", "xml.etree.ElementTree", "conclave.engine.subjects",
             "conclave.reports.timeline", "conclave.worlds.real_world",
-            "conclave.engine.suspects", "conclave.language.scene",
+            "conclave.explain.suspects", "conclave.language.scene",
             "conclave.observed.waits", "statistics"}
 
 

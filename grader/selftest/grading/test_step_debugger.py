@@ -266,7 +266,8 @@ class Safety(unittest.TestCase):
         def is_recorded(official, hidden):
             test = mock.Mock(hidden=hidden, passed=False, world="sim",
                              stack="own")
-            trial = mock.Mock(world="sim", stack="own", html=WORK)
+            trial = mock.Mock(world="sim", stack="own",
+                              html=mock.Mock(directory=WORK))
             test.name = trial.name = "election/secret"
             (WORK / "election-secret-sim.html").write_text(PAGE.read_text())
             with mock.patch.object(stepping, "_chosen",

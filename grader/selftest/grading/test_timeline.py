@@ -24,6 +24,7 @@ from conclave.engine.trial import Trial
 from conclave.observed.frames import Frame, Method, encode_reply, encode_request
 from conclave.reports import index_page, lanes, timeline
 from scenes import NASTY, make_scene
+from conclave.reports.pages import PageDirectory
 from paths import SUPPORT
 
 SLOW = 5
@@ -237,7 +238,8 @@ class Trials(unittest.TestCase):
             spec=function.conclave_test, stack="own",
             name="fake/fails", binary=self.folder / "fake_node.py",
             proxy=self.folder / "fake_proxy.py", seed=1, replay="again",
-            raft=False, sanitized=False, trace=False, html=self.folder)
+            raft=False, sanitized=False, trace=False,
+            html=PageDirectory(self.folder))
 
     def test_a_failed_trial_has_a_page(self):
         ended = asyncio.run(trial.run_real(self.trial_of(fails_in_the_end)))

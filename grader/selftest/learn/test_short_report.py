@@ -2,7 +2,6 @@
 warnings and other steps is known. A model replaces the grader."""
 
 import dataclasses
-import io
 import json
 import random
 import re
@@ -10,16 +9,15 @@ import types
 import unittest
 from unittest import mock
 
+from after_grade import learn_outcome
 from conclave.common.failure import FAILED
 from conclave.course import results
-from conclave.engine import diagnose
+from conclave.explain import diagnose
 from conclave.learn import fitting, earlier_labs, notices
 from conclave.learn.check import Outcome
 from conclave.learn.interactive import Interactive
-from conclave.learn_worker import JsonReport
 from conclave.reports import short_report
-from conclave.reports.explanation import Workspace
-from conclave.reports.report import Report
+from conclave.locate.workspace import Workspace
 from task_cuts import reference_tasks
 from test_learn_screens import ELECTION, WithLabs, ids, settle
 
@@ -54,9 +52,7 @@ def grade_of(test):
 
 def outcome_of(grade):
     """As it arrives from the worker."""
-    report = JsonReport.__new__(JsonReport)
-    Report.__init__(report, io.StringIO())
-    sent = json.dumps(dataclasses.asdict(report._outcome(grade)))
+    sent = json.dumps(dataclasses.asdict(learn_outcome(grade)))
     return Outcome(**json.loads(sent))
 
 
@@ -147,7 +143,8 @@ class Screen(WithScreen):
         self.open(self.start())
         for _ in range(8):
             grade = grade_of(random_failure(rng))
-            grade.warnings = ["A warning", "  and its line"] * rng.randrange(4)
+            grade = dataclasses.replace(grade, warnings=[
+                "A warning", "  and its line"] * rng.randrange(4))
             self.check(outcome_of(grade))
             for self.size in (100, 40), (80, 24), (rng.randint(70, 200),
                                                    rng.randint(22, 70)):
@@ -189,14 +186,12 @@ class Screen(WithScreen):
 
 class Warnings(WithScreen):
     def test_the_first_verdict_has_the_compilers_warnings(self):
-        grade, seen = grade_of(random_failure(random.Random(1))), []
-        report = mock.Mock(verdicts=lambda grade: seen.extend(
-            outcome_of(grade).compiled))
-        builder = mock.MagicMock(sources={}, recipes={},
-                                 messages=["a.c:1:2: warning: oops\n"])
-        grade.interrupted = True
-        diagnose.diagnose(grade, builder, [], report)
-        self.assertEqual(seen, [["a.c:1:2: warning: oops"]])
+        build = mock.Mock(builder=mock.MagicMock(
+            sources={}, recipes={}, messages=["a.c:1:2: warning: oops\n"]))
+        grade = diagnose.from_sources(
+            grade_of(random_failure(random.Random(1))), build)
+        self.assertEqual(outcome_of(grade).compiled,
+                         [["a.c:1:2: warning: oops"]])
 
     def test_old_warnings_do_not_hide_one_about_a_changed_line(self):
         self.write("1")

@@ -8,10 +8,10 @@ from unittest import mock
 from conclave import learn_worker
 from conclave.course import discover, tasks
 from conclave.course.results import LabResult, Run, TestResult, award
-from conclave.engine import extra_runs
+from conclave.explain import extra_runs
 from conclave.learn import notices
 from conclave.learn.check import Outcome
-from conclave.reports import telling
+from conclave.explain import telling
 from generated_courses import plan_of
 from paths import ROOT
 from test_own_path import Student
@@ -38,8 +38,7 @@ def result_of(name, failures):
 
 def lab_of(names, failures, stubs=()):
     run = Run("own", [result_of(name, failures) for name in names])
-    award([run])
-    return LabResult("election", "", {}, [run], folder=LAB.name,
+    return LabResult("election", "", {}, award([run]), folder=LAB.name,
                      stub_steps=[STEPS.index(label) for label in stubs])
 
 
@@ -54,8 +53,8 @@ class Report(unittest.TestCase):
                 extra_runs, _in_worker=lambda search: search(),
                 replace=lambda trial, **_: trial,
                 workers=SimpleNamespace(run=self.run_check)):
-            lab.counted.failed_check = extra_runs.failed_check(
-                lab, telling.most_telling(lab), trials)
+            lab = lab.with_failed_check(extra_runs.failed_check(
+                lab, telling.most_telling(lab), trials))
         return telling.most_telling(lab).name.partition("/")[2]
 
     def test_a_test_of_the_rule_is_explained_with_or_without_points(self):

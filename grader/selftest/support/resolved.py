@@ -3,8 +3,9 @@
 import io
 from unittest import mock
 
-from conclave import cli, external
+from conclave import cli
 from conclave.command import grade_settings, options
+from conclave.course.results import Grade
 from conclave.reports.report import Report
 
 
@@ -16,9 +17,10 @@ def settings_of(*args):
 def order_of(*args):
     """The Order that the engine would get, and the report with its notes."""
     report = Report(io.StringIO())
-    engine = mock.Mock(return_value=0)
-    with mock.patch.object(cli, "grade_all", engine), \
-            mock.patch.object(external, "grade", engine), \
+    engine = mock.Mock(return_value=Grade([], 1, ""))
+    with mock.patch.object(cli, "_grade", engine), \
+            mock.patch.object(cli, "exit_status", return_value=0), \
+            mock.patch.object(cli.clangd, "refresh"), \
             mock.patch("signal.signal"):
         status = cli.main([str(arg) for arg in args], report)
     assert status == 0, args

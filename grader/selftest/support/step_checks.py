@@ -23,6 +23,8 @@ from conclave.course import discover, tasks
 from conclave.course.results import Grade
 from conclave.course.spec import SIM, Test
 from conclave.learn.code import digest
+from conclave.locate.locating import Located
+from conclave.reports import headings
 from conclave.reports.report import Report
 from paths import ROOT
 from task_cuts import Tasks
@@ -35,14 +37,14 @@ def _cpu_seconds() -> float:
 
 class _Silent(Report):
     built_s = 0.0  # CPU time before the first test
-    shows_verdicts_early = True  # as in `make learn`
+    grade: Optional[Grade] = None
 
     def expect(self, *args: Any) -> None:
         self.built_s = _cpu_seconds()
         super().expect(*args)
 
-    def results(self, grade: Grade) -> None:
-        self.grade = grade
+    def results(self, located: Located) -> None:
+        self.grade = located.grade
 
 
 def _grade(courses: List[discover.Course], args: Sequence[str],
@@ -56,14 +58,14 @@ def _grade(courses: List[discover.Course], args: Sequence[str],
     with mock.patch.object(discover, "load_all", lambda *_: courses), \
             mock.patch.object(ordering, "remembers_failures",
                               lambda _: False):
-        cli.main(args, report)
+        cli.main(args, report, is_for_learn=True)
     assert report.grade is not None and not report.grade.interrupted
     run = report.grade.labs[0].counted
     found = {one.name.partition("/")[2]: "" if one.passed else
              f"expected {one.expected}; actual: {one.observed}"
              for one in run.tests if one.was_run and one.counts}
     is_broken = run.compile_errors or run.tests[0].status == NOT_BUILT
-    verdicts = "\n".join(report.problem(report.grade)[:8]) \
+    verdicts = "\n".join(headings.first_build_errors(report.grade)[:8]) \
         if is_broken or not found else found
     path.write_text(json.dumps([verdicts, report.built_s]))
 

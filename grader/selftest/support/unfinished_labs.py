@@ -48,7 +48,7 @@ for step in done:
     History(progress).remember(steps[step])
 if opened:
     progress.open(steps[opened])
-    progress._mark(steps[opened], "")
+    progress.mark(steps[opened], "")
 """
 
 

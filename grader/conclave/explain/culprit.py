@@ -20,12 +20,13 @@ from ..common.failure import GraderError
 from ..course.results import Grade, TestResult
 from ..course.spec import SIM
 from ..observed.votes import VOTING_LAB
-from ..reports.telling import reported
+from .telling import reported
 from ..submissions.build import Builder, Recipe
 from ..submissions.mixed import MixedBuild
 from ..submissions.submission import BadSubmission
-from . import explore, extra_runs
-from .trial import Trial
+from ..engine import explore
+from . import extra_runs
+from ..engine.trial import Trial
 
 # The student's labs must fail RECURRENCES times within MAX_RUNS further runs.
 # The reference solution must then pass MARGIN times as many runs as that took.

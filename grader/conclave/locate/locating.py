@@ -8,13 +8,15 @@ often it is right.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Callable, Collection, Dict, List, Optional, Sequence, Tuple
+from typing import Collection, Dict, List, Optional, Sequence
 
 from ..course.results import Grade, LabResult, TestResult
 from ..course.tasks import Task
-from . import failure_lead, telling
-
-Failure = Tuple[LabResult, TestResult]
+from ..explain import telling
+from ..explain.student import Student
+from . import failure_lead, failures
+from .failures import Failure
+from .workspace import Workspace
 
 
 @dataclass(frozen=True)
@@ -39,20 +41,18 @@ class Place:
         return self.advice + run
 
 
-class Guide:
-    """What is known about a student besides the grade. This one knows nothing;
-    learn/guide.py reads the code, the history and the route."""
+@dataclass(frozen=True)
+class Located:
+    """A grade with its ending: all that a report prints."""
 
-    is_local = False  # The student runs the grade, and sees all of its tests.
-    whole_labs: Collection[str] = ()  # A named test is always explained.
+    grade: Grade  # Its labs have their `next_step`.
+    workspace: Workspace
+    failure: Optional[Failure] = None  # the one that is explained last
+    place: Optional[Place] = None
 
-    def assess(self, lab: LabResult, is_final: bool = True) -> None:
-        """Finds the steps that are not begun, and if `is_final`, marks their
-        failed tests."""
 
-    def changed(self, lab: LabResult) -> Collection[str]:
-        """The functions that were edited since the last "Done"."""
-        return ()
+class Guide(Student):
+    """Also knows the student's route. This one knows nothing."""
 
     def following(self, grade: Grade) -> Optional[Place]:
         """The route's next step after those that have passed."""
@@ -72,13 +72,28 @@ class Guide:
         return place
 
 
-def locate(grade: Grade, failure: Optional[Failure], guide: Guide, learn: str
+def locate(grade: Grade, guide: Guide, workspace: Workspace) -> Located:
+    """The guide may run the checks of earlier labs."""
+    failure = failures.last(grade, workspace)
+    place = None
+    if not (grade.official or grade.interrupted
+            or any(map(failures.has_build_errors, grade.labs))
+            or failure and not failure.test.counts):
+        place = _place(grade, failure, guide, workspace.learn_command)
+    if guide.is_local:
+        labs = _with_next_step(grade, _as_json(place, failure))
+    else:
+        labs = [replace(lab, next_step=_for_feedback(lab))
+                for lab in grade.labs]
+    return Located(replace(grade, labs=labs), workspace, failure, place)
+
+
+def _place(grade: Grade, failure: Optional[Failure], guide: Guide, learn: str
            ) -> Optional[Place]:
-    """`failure` is the one that is explained. `learn` starts `make learn`, or
-    is empty if that cannot be used."""
+    """`learn` starts `make learn`, or is empty if that cannot be used."""
     checked = [lab.folder for lab in grade.labs if lab.is_checked]
     if failure:
-        lab, test = failure
+        lab, test, _ = failure
         if not lab.is_begun and (place := guide.following(grade)):
             return place
         step = failure_lead.check_of(lab, test)
@@ -136,29 +151,24 @@ def _first_unwritten(lab: LabResult) -> Optional[Task]:
                  if step.label in lab.unwritten_steps), None)
 
 
-def record(grade: Grade, failure: Optional[Failure], guide: Guide,
-           place: Callable[[], Optional[Place]]) -> None:
-    """Sets the field `next_step` of the JSON. A local grade has one answer,
-    `place`, which each lab with a failed test repeats."""
-    if not guide.is_local:
-        for lab in grade.labs:
-            lab.next_step = for_feedback(lab)
-        return
-    failed = [lab for lab in grade.labs
+def _with_next_step(grade: Grade, answer: Dict[str, str]) -> List[LabResult]:
+    """A local grade has one answer, which each failing lab repeats."""
+    failed = [lab.name for lab in grade.labs
               if any(map(telling.did_fail, lab.counted.tests))]
-    for lab in failed or grade.labs[-1:]:
-        lab.next_step = _as_json(place(), failure)
+    names = failed or [lab.name for lab in grade.labs[-1:]]
+    return [replace(lab, next_step=answer) if lab.name in names else lab
+            for lab in grade.labs]
 
 
-def for_feedback(lab: LabResult) -> Dict[str, str]:
+def _for_feedback(lab: LabResult) -> Dict[str, str]:
     """The answer without the student's history, and so with a plain
     `make learn`. It comes from the public tests that pass in no run, so it
     says nothing about hidden tests."""
     tests: List[TestResult] = [test for test in telling.public_failures(lab)
                                if not test.unwritten]
     test = telling.earliest(lab, tests)
-    failure = (lab, test) if test else None
-    place = locate(Grade([lab], 0, ""), failure, Guide(), "")
+    failure = Failure(lab, test) if test else None
+    place = _place(Grade([lab], 0, ""), failure, Guide(), "")
     return _as_json(place and replace(place, command="make learn"), failure)
 
 
@@ -167,5 +177,5 @@ def _as_json(place: Optional[Place], failure: Optional[Failure]
     if place is None or place.step is None:
         return {}
     return {"name": place.step.name,
-            "test": failure[1].name if failure else "",
+            "test": failure.test.name if failure else "",
             "reason": place.reason, "command": place.command}

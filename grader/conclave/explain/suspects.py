@@ -19,21 +19,16 @@ from ..course.results import Grade, LabResult, TestResult
 from ..course.spec import SIM
 from ..diagnosis import coverage, ranking, relevance
 from ..diagnosis.sources import short_path
-from ..reports.telling import (assignment, is_problem, is_unwritten,
-                               passes_on_reference, reported)
+from .telling import (assignment, is_problem, is_unwritten,
+                      passes_on_reference, reported)
 from ..submissions.build import Builder
 from ..submissions.memcheck import MemcheckBuild, Unavailable
 from ..worlds.replay import Replay
-from . import explore
-from .trial import Trial
+from ..engine import explore
+from ..engine.trial import Trial
 
-SWITCH = "CONCLAVE_SUSPECTS"  # 0 in the environment turns them off
 MIN_PASSING = 3               # tests to compare with
 MAX_STEPS = 60_000            # of the other tests together; see Replay.steps
-
-
-def is_enabled() -> bool:
-    return os.environ.get(SWITCH) != "0"
 
 
 def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
@@ -42,7 +37,7 @@ def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
     """A crash gets no suspects if its line is known. A call of node_fatal
     does, because it usually detects a bug that is elsewhere."""
     lab, failure = reported(grade) or (None, None)
-    if lab is None or failure is None or grade.interrupted or not is_enabled():
+    if lab is None or failure is None or grade.interrupted:
         return
     if failure.location and failure.headline.status == CRASHED:
         return

@@ -14,11 +14,12 @@ from ..common.failure import GraderError
 from ..course import causes, tasks
 from ..course.results import LabResult, TestResult
 from ..course.spec import EXPLORATION, SIM, Test
-from ..reports import hints, telling
-from ..reports.telling import assignment, did_fail, place_in
+from ..course import hints
+from . import telling
+from .telling import assignment, did_fail, place_in
 from ..worlds import sim_process
-from . import workers
-from .trial import Trial
+from ..engine import workers
+from ..engine.trial import Trial
 
 MAX_SEEDS = 20  # including the one that failed
 FEW_STEPS = 12  # fit on the screen, so the search ends

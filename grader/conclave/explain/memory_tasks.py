@@ -11,22 +11,20 @@ from __future__ import annotations
 import hashlib
 from dataclasses import replace
 from functools import partial
-from typing import (Callable, Dict, List, NamedTuple, Optional, Sequence, Set,
-                    Tuple)
+from typing import Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from ..common.failure import PASSED
-from ..course.results import Grade, LabResult, TestResult, award
+from ..course.results import LabResult, TestResult, award
 from ..course.spec import EXPLORATION, SIM
 from ..diagnosis import valgrind
 from ..diagnosis.bug import Bug
 from ..diagnosis.memory import Job, MemoryChecks
 from ..diagnosis.rerun import Rerun
 from ..diagnosis.sources import Sources
-from ..submissions.build import Builder
 from . import diagnose
-from .reuse import Reuse
-from .trial import Trial
-from .workers import Task
+from ..engine.build import Build
+from ..engine.trial import Trial
+from ..engine.workers import Task
 
 
 class Found(NamedTuple):
@@ -41,24 +39,30 @@ class Found(NamedTuple):
 class MemoryTasks:
     """The memory checks of one grade."""
 
-    def __init__(self, grade: Grade, builder: Builder, trials: Sequence[Trial],
-                 reuse: Optional[Reuse]):
-        self._grade, self._builder, self._trials = grade, builder, trials
-        self._reuse = reuse
+    def __init__(self, build: Build):
+        self._build = build
+        self._builder, self._trials = build.builder, build.trials
+        self._reuse = build.order.reuse
         self._found: Dict[str, Found] = {}  # by _key()
         self._latest: Dict[Tuple[str, str], TestResult] = {}
         # By lab: the runs in the simulator that have not ended.
         self._open: Dict[str, Set[Tuple[str, str, bool]]] = {}
 
-    def start_early(self) -> None:
-        """Lets after() start checks. A single test may need none."""
-        names = {one.name for one in self._trials}
-        for trial in self._trials if len(names) > 1 else ():
+    def _list_open_runs(self) -> None:
+        """A single test may need no check. With some options, it is not known
+        early what is to be checked."""
+        order = self._build.order
+        if order.repeat > 1 or order.fail_fast or order.is_for_learn or \
+                len({one.name for one in self._trials}) == 1:
+            return
+        for trial in self._trials:
             if trial.scripts and trial.world == SIM:
                 self._open.setdefault(_lab(trial), set()).add(_run(trial))
 
     def after(self, trial: Trial, result: TestResult) -> List[Task]:
         """Notes the end of a run; returns the task that can start now."""
+        if not self._latest:
+            self._list_open_runs()
         self._latest[trial.name, trial.stack] = result
         name = _lab(trial)
         if name not in self._open:
@@ -88,14 +92,13 @@ class MemoryTasks:
 
     def _expected(self, name: str) -> LabResult:
         """A copy of a lab in which every unfinished test has passed."""
-        lab = next(one for one in self._grade.labs if one.name == name)
+        lab = next(one for one in self._build.grade.labs if one.name == name)
         runs = [replace(run, tests=[
-            replace(self._latest[test.name, run.stack])
+            self._latest[test.name, run.stack]
             if (test.name, run.stack) in self._latest
             else replace(test, status=PASSED if test.was_run else test.status)
             for test in run.tests]) for run in lab.runs]
-        award(runs)
-        return replace(lab, runs=runs)
+        return replace(lab, runs=award(runs))
 
     def _check(self, job: Job,
                on_step: Callable[[str], None] = lambda _: None) -> Found:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Callable, List, Sequence
 
-from ..observed.lost_entries import Fate, LostEntries, LostEntry
-from ..observed.disk_events import Change, Crash
+from .lost_entries import Fate, LostEntries, LostEntry
+from .disk_events import Change, Crash
 from . import disk_text
 
 

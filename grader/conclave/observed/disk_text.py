@@ -11,9 +11,9 @@ import textwrap
 from typing import (Callable, Dict, Iterable, List, Optional, Sequence, Tuple,
                     Union)
 
-from ..observed.disk_events import (DIRECTORY, Change, Crash, DiskHistory,
-                                    Error, Event, Loss, Sync)
-from .summary import plural
+from .disk_events import (DIRECTORY, Change, Crash, DiskHistory, Error, Event,
+                          Loss, Sync)
+from ..common.plural import plural
 
 MAX_FAULTS = 3       # in a summary
 MAX_GROUPS = 3       # of changes, in one sentence

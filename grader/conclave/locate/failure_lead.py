@@ -14,7 +14,7 @@ from ..course import discover, tasks
 from ..course.results import LabResult, TestResult
 from ..course.tasks import Task
 from ..observed.votes import VOTE_RULES, VOTING_LAB
-from . import telling
+from ..explain import telling
 
 
 class Lead(NamedTuple):

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+import pathlib
 from dataclasses import replace
 
 from basics.lab_names import name_of
 
 from ..common.failure import GRADER_ERROR
-from ..course import guidance, own_tests
-from ..course.results import TestResult
-from ..course.citations import with_names
-from ..course.rule import Rule
-from ..course.spec import HUNTING
-from .telling import ROOT
+from . import guidance, own_tests
+from .results import TestResult
+from .citations import with_names
+from .rule import Rule
+from .spec import HUNTING
 
+_ROOT = pathlib.Path(__file__).resolve().parents[3]
 POSSIBLY = "One possibility: "
 NOTHING_LOST = "No crash undid a write."
 BUFFERED = "A change may stay in memory until await_store_sync returns."
@@ -51,9 +52,9 @@ _RULES_OF_LABS = {
 
 
 def _level(lab: str) -> str:
-    folder = next((one.name for one in ROOT.glob("labs/[0-9]*-*")
+    folder = next((one.name for one in _ROOT.glob("labs/[0-9]*-*")
                    if name_of(one.name) == lab), "")
-    return guidance.level(ROOT, None, folder)
+    return guidance.level(_ROOT, None, folder)
 
 
 def are_shown(lab: str) -> bool:

@@ -1,0 +1,210 @@
+"""Explains C bugs, and guesses at the lab and the function that have a
+protocol bug. See the package diagnosis."""
+
+from __future__ import annotations
+
+import contextlib
+import pathlib
+from dataclasses import replace
+from typing import Callable, Collection, Dict, List, Optional, Sequence
+
+from ..common import switches
+from ..course.results import OWN, Grade, LabResult, Run, TestResult
+from ..course.spec import SIM
+from ..diagnosis import own_warnings, compiler, explain
+from ..diagnosis.bug import Bug
+from ..diagnosis.memory import Job, MemoryChecks
+from ..diagnosis.rerun import Rerun
+from ..diagnosis.sources import Sources
+from ..course import hints
+from .telling import did_fail, is_problem, most_telling
+from ..submissions.build import Builder
+from ..submissions.memcheck import MemcheckBuild
+from ..engine import explore
+from ..engine.build import Build
+from ..engine.trial import Trial
+
+RANDOM_SEEDS = 2                   # of each randomized test that passed
+_SKIPPED = ("Memory was not checked for this single test. To check it, use "
+            "--replay or grade more tests.")
+
+
+# Like MemoryChecks.check.
+Check = Callable[[MemoryChecks, Job], Optional[Bug]]
+
+
+def from_sources(grade: Grade, build: Build) -> Grade:
+    """Adds what needs no replay: each failure's line, and the compiler's
+    warnings."""
+    builder = build.builder
+    grade = with_copied_failures(grade)
+    sources = Sources(builder.sources)
+    for test in _failed(grade):
+        hint = hints.shown(test)
+        explain.explain(test, sources)
+        hints.withhold(test)
+        _update_page(build, test, hint)
+    return replace(grade, compiled=own_warnings.in_output(
+        "".join(builder.messages), str(builder._shown(builder.folder))))
+
+
+def by_replays(grade: Grade, build: Build, check: Check,
+               changed: Callable[[LabResult], Collection[str]],
+               live: Callable[[str], None]) -> Grade:
+    """Adds memory bugs, the lab to blame, suspects, and the warnings.
+    `changed` gives the functions that the student has edited lately."""
+    grade = with_copied_failures(grade)
+    failed = _failed(grade)
+    first_hints = list(map(hints.shown, failed))
+    checks = MemoryChecks(Sources(build.builder.sources), live)
+    explained: List[Bug] = []
+    try:
+        for lab in () if grade.interrupted or grade.ran_away else grade.labs:
+            bug = _check_memory(lab, build, checks, check)
+            # Only the first failure is certain to be on the last screen.
+            earlier = grade.labs[:grade.labs.index(lab)]
+            if bug and all(map(_has_passed, earlier)):
+                explained.append(bug)
+        if failed and not explained and switches.is_on(switches.SUSPECTS):
+            from . import culprit, suspects
+            culprit.add(grade, build.builder, build.trials, live)
+            suspects.add(grade, build.builder, build.trials, changed)
+    except KeyboardInterrupt:
+        checks.notices.append("The diagnosis was interrupted.")
+    for test, hint in zip(failed, first_hints):
+        _update_page(build, test, hint)
+    return _with_warnings(grade, build, checks, explained)
+
+
+def with_copied_failures(grade: Grade) -> Grade:
+    """An equal grade whose failures may be filled in."""
+    def copied(test: TestResult) -> TestResult:
+        return test if test.passed else test.but(evidence=replace(
+            test.evidence, short=dict(test.evidence.short)))
+
+    return replace(grade, labs=[lab.map(copied) for lab in grade.labs])
+
+
+def _failed(grade: Grade) -> List[TestResult]:
+    checks = [lab.counted.failed_check for lab in grade.labs]
+    reported = list(map(most_telling, grade.labs))  # It may be excused.
+    return [test for test in (*grade.all_tests(), *checks)
+            if test and test.was_run and not test.unwritten
+            and (did_fail(test) or test in reported)]
+
+
+def _update_page(build: Build, test: TestResult, old_hint: str) -> None:
+    if test.page and build.order.pages and hints.shown(test) != old_hint:
+        with contextlib.suppress(OSError):
+            build.order.pages.update_hint(test)
+
+
+def _check_memory(lab: LabResult, build: Build, checks: MemoryChecks,
+                  check: Check) -> Optional[Bug]:
+    """Returns the bug that explains the lab's failure, if there is one."""
+    trials = build.trials
+    job = job_for(lab, build.builder, trials)
+    if job is None:
+        return None
+    if _is_quick_pass(job, build.builder, trials):
+        if not build.order.is_for_learn:
+            checks.notices.append(_SKIPPED)
+            return None
+        if trials[0].spec.graded and not lab.max_score:  # a worked example
+            return None
+    known = len(checks.bugs)
+    bug = check(checks, job)
+    if len(checks.bugs) > known:
+        _marker(job).touch()
+    elif len(trials) > 1:
+        _marker(job).unlink(missing_ok=True)
+    if job.failure is None or bug is None:
+        return None
+    explain.blame(job.failure, bug)
+    hints.withhold(job.failure)
+    return bug
+
+
+def _with_warnings(grade: Grade, build: Build, checks: MemoryChecks,
+                   explained: Sequence[Bug]) -> Grade:
+    failed = _failed(grade)
+    # `make learn` has got the compiler's warnings, and arranges them itself.
+    compiled = [] if build.order.is_for_learn else grade.compiled
+    # After a failure, the list of changed files may have left the screen.
+    calls = [one for one in build.builder.salvage.forbidden_calls
+             if failed and not any(test.location.endswith(one.split(" ")[0])
+                                   for test in failed)][:2]
+    warnings = explain.warnings(
+        explain.distinct(checks.bugs, explained), compiled,
+        [*calls, *checks.notices], explain.WARNING_ROWS_BEFORE_FAILURE
+        if failed else explain.WARNING_ROWS,
+        all(hints.are_shown(lab.name) for lab in grade.labs if checks.bugs))
+    lines = [line for message in compiled for line in message]
+    text, output = "".join(build.builder.messages), ""
+    if any(line not in warnings for line in lines):
+        output = "\n".join(lines)
+    elif not compiler.messages(text, "warning"):
+        output = text.rstrip()  # The linker may have said something.
+    return replace(grade, warnings=warnings, build_output=output)
+
+
+def _marker(job: Job) -> pathlib.Path:
+    """Exists from a memory bug until several tests have run without one."""
+    return job.build.recipe.out / f"memory-bug-{job.build.recipe.lab}"
+
+
+def _is_quick_pass(job: Job, builder: Builder, trials: Sequence[Trial]
+                   ) -> bool:
+    """Whether a single test has passed, with no sign of a memory bug. Checking
+    it would take longer than building and running it."""
+    return len({one.name for one in trials}) == 1 and job.failure is None \
+        and not (trials[0].trace or builder.messages or _marker(job).exists())
+
+
+def _has_passed(lab: LabResult) -> bool:
+    return not any(did_fail(test) and not test.unwritten
+                   for test in lab.counted.with_check)
+
+
+def job_for(lab: LabResult, builder: Builder, trials: Sequence[Trial]
+            ) -> Optional[Job]:
+    """The memory checks for a lab, or None if it gets none."""
+    run = lab.counted if not _has_passed(lab) else lab.run(OWN) or lab.counted
+    simulated = {one.name: one for one in trials if one.scripts
+                 and one.world == SIM and one.stack == run.stack}
+    tests = [one for one in run.with_check if one.name in simulated
+             and one.was_run and one.counts and not simulated[one.name].guests
+             and not (one.unwritten or one.verdict.ran_away)
+             and not one.evidence.figures]
+    is_on = switches.is_on(switches.MEMORY_CHECKS)
+    if not (tests and lab.is_begun and is_on) or \
+            run.compile_errors or (lab.name, run.stack) not in builder.recipes:
+        return None
+    failure = _failure(lab, run)
+    reruns: Dict[str, Rerun] = {}
+    for test in tests:
+        rerun = _rerun(test, simulated[test.name])
+        if rerun is not None:
+            reruns[test.name] = rerun
+    return Job(
+        MemcheckBuild(builder, builder.recipes[lab.name, run.stack],
+                      simulated[tests[0].name].proxy),
+        [replay for one in reruns.values() for replay in one.scripted],
+        [one for one in reruns.values()
+         if not one.scripted and not (failure and one.test == failure.name)],
+        failure, reruns.get(failure.name) if failure else None)
+
+
+def _failure(lab: LabResult, run: Run) -> Optional[TestResult]:
+    """The failure that the report will explain."""
+    if run is lab.counted:
+        return most_telling(lab)
+    return next((one for one in run.tests if is_problem(lab, one)), None)
+
+
+def _rerun(test: TestResult, trial: Trial) -> Optional[Rerun]:
+    if test.passed and trial.spec.plan in explore.CRASHES:
+        return None  # scripted tests crash nodes too, at less cost
+    replay = trial.replay_of(test)
+    seeds = min(RANDOM_SEEDS, trial.seeds) if test.passed else 1
+    return Rerun([replay], seeds) if replay else None

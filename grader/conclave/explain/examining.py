@@ -1,0 +1,75 @@
+"""Finds the failure that a grade reports, and what can be said of it at once.
+
+The slower part of the explanation is diagnose.by_replays().
+"""
+
+from __future__ import annotations
+
+import contextlib
+from dataclasses import replace
+from typing import Callable
+
+from ..course.results import Grade, LabResult
+from ..engine import policy
+from ..engine.build import Build
+from . import diagnose, telling
+from .student import Student
+
+
+def examine(grade: Grade, build: Build, student: Student,
+            live: Callable[[str], None]) -> Grade:
+    grade = replace(grade, labs=[_assessed(lab, build, student)
+                                 for lab in grade.labs])
+    may_run = policy.kind_of(build.order).allows(policy.Feature.EXTRA_RUNS)
+    if may_run and not (grade.interrupted or grade.ran_away):
+        with contextlib.suppress(KeyboardInterrupt):  # The report follows.
+            grade = _with_checks(grade, build, student, live)
+            grade = _with_shorter_failure(grade, build, live)
+    if (grade.stopped or grade.interrupted) and not telling.reported(grade):
+        # Tests of written steps may not have run.
+        grade = replace(grade, labs=[student.assess(lab, is_final=False)
+                                     for lab in grade.labs])
+    return diagnose.from_sources(grade, build)
+
+
+def _assessed(lab: LabResult, build: Build, student: Student) -> LabResult:
+    if not any(map(telling.did_fail, lab.runs[0].tests + lab.counted.tests)):
+        return lab
+    from . import suspects  # A passing test does not need it.
+    return student.assess(
+        replace(lab, stub_steps=suspects.stub_steps(lab, build.builder)))
+
+
+def _with_checks(grade: Grade, build: Build, student: Student,
+                 live: Callable[[str], None]) -> Grade:
+    """Runs the checks without points, up to the first lab with a failure."""
+    labs = list(grade.labs)
+    for at, lab in enumerate(labs):
+        has_failed = any(map(telling.did_fail, lab.counted.tests))
+        is_whole = student.is_local and lab.name in student.whole_labs
+        # `make learn` must answer at once.
+        if lab.is_begun and not lab.counted.compile_errors and \
+                (has_failed or is_whole) and not build.order.is_for_learn:
+            from . import step_checks
+            labs[at] = step_checks.run(lab, build, student, live,
+                                       was_stopped=bool(grade.stopped))
+        failure = telling.most_telling(labs[at])
+        if failure and failure.counts:
+            break
+    return replace(grade, labs=labs)
+
+
+def _with_shorter_failure(grade: Grade, build: Build,
+                          live: Callable[[str], None]) -> Grade:
+    order, copy = build.order, diagnose.with_copied_failures(grade)
+    lab, failure = telling.reported(copy) or (None, None)
+    if lab is None or failure is None or lab.counted.compile_errors or \
+            order.repeat > 1 or order.first_seeds or order.trace_hash:
+        return grade
+    for trial in build.trials:
+        if (trial.name, trial.stack) == (failure.name, failure.stack):
+            from . import extra_runs
+            live(f"examining {failure.name}")
+            extra_runs.shorten(failure, trial)
+            break
+    return copy

@@ -1,0 +1,90 @@
+"""The five stages of a grade: run, score, explain, locate and print.
+
+Each stage takes frozen records and returns new ones. Only the Build is shared,
+because the explanation replays tests on its nodes.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import pathlib
+import tempfile
+from dataclasses import replace
+from typing import Iterator
+
+from .course.results import Grade, write_json, write_junit
+from .engine import points
+from .engine.build import Build
+from .engine.grading import Grading
+from .engine.order import Order
+from .explain import diagnose, examining, telling
+from .explain.memory_tasks import MemoryTasks
+from .locate.locating import Guide, Located, locate
+from .locate.workspace import Workspace
+from .processes import sandbox
+from .reports.report import Report
+
+
+def grade(grading: Grading, report: Report, guide: Guide = Guide(),
+          workspace: Workspace = Workspace()) -> Grade:
+    """Raises GraderError and BadSubmission."""
+    order, build = grading.order, grading.build
+    memory = MemoryTasks(build)
+    verdicts = grading.run(memory.after)
+    scored = points.score(verdicts, order)
+    examined = examining.examine(scored, build, guide, report.live)
+    route = guide
+    if order.is_for_learn:  # It has its own route, and waits for no replay.
+        route = Guide()
+        report.results(locate(examined, route, workspace))
+    explained = diagnose.by_replays(examined, build, memory.check,
+                                    guide.changed, report.live)
+    explained = grading.stamped(_with_findings(explained, build))
+    located = locate(explained, route, workspace)
+    _publish(located, order, report)
+    _record_steps(located.grade, build, report)
+    return located.grade
+
+
+@contextlib.contextmanager
+def scratch() -> Iterator[pathlib.Path]:
+    """The directory that a Grading needs."""
+    with tempfile.TemporaryDirectory(prefix="cv-run-") as directory:
+        yield pathlib.Path(directory)
+
+
+def _with_findings(grade: Grade, build: Build) -> Grade:
+    """Only the JSON and a sandboxed grade's report show them."""
+    order = build.order
+    if order.json is None and order.sandbox == sandbox.NONE:
+        return grade
+    from .submissions import findings
+    labs = [lab for lab in order.all_labs if lab.stages]
+    return replace(grade,
+                   findings=findings.all_of(build.submission, labs, grade))
+
+
+def _publish(located: Located, order: Order, report: Report) -> None:
+    grade = located.grade
+    if order.json is not None:
+        write_json(grade, order.json)
+    if order.junit is not None:
+        write_junit(grade, order.junit)
+    if order.html is not None:
+        from .reports.index_page import write_index
+        write_index(order.html, grade)
+    for test in grade.all_tests() if order.replay else ():
+        report.line()
+        report.trace(test)
+    report.results(located)
+    if order.html is not None:
+        report.line(f"Timelines: {order.html / 'index.html'}")
+
+
+def _record_steps(grade: Grade, build: Build, report: Report) -> None:
+    """Adds the step debugger to a page. The report does not wait for that."""
+    # A skeleton has no bug to find.
+    if any(lab.is_begun for lab in grade.labs) and (
+            build.order.replay or telling.reported(grade)):
+        from .stepping import page  # Loading it takes longer than a test.
+        page.add(build.order, grade, build.builder, build.trials, report)

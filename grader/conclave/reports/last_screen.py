@@ -1,0 +1,153 @@
+"""The end of a report: the one problem to work on, which fits on the screen,
+and what comes next."""
+
+from __future__ import annotations
+
+from typing import List, Sequence
+
+from ..common.plural import plural
+from ..course import causes
+from ..course.results import Grade, LabResult, StopReason
+from ..explain.telling import assignment, did_fail, withholder
+from ..locate.failures import Failure
+from ..locate.locating import Located, Place
+from . import explanation, headings, layout, lead_up, summary
+from .explanation import LABEL_WIDTH, Fields, printable, short_path, wrap
+from .terminal import BOLD, Terminal
+
+_SPARE_ROWS = 2     # for make's last line and the prompt
+_FAILURE_ROWS = 22  # that warnings cannot take from the last failure
+
+
+def show(out: Terminal, located: Located, is_verbose: bool) -> None:
+    grade = located.grade
+    warnings = ["", *map(printable, grade.warnings)] if grade.warnings else []
+    height = out.rows - _SPARE_ROWS - explanation.rows(warnings, out.columns)
+    if grade.official:
+        out.lines(warnings)
+    elif errors := headings.first_build_errors(grade):
+        shown = headings.fitted_errors(out, errors, max(height - 2, 9))
+        if shown[1:] != errors:
+            out.lines(["", "The compiler's full output:", *errors])
+        out.lines([*warnings, "", *shown, *_next(out, Place(
+            action="fix the first error above, then grade again."))])
+    elif located.failure:
+        # In a low window, the warnings scroll off before the failure does.
+        height = max(height, min(out.rows - _SPARE_ROWS, _FAILURE_ROWS))
+        _show_failure(out, located, located.failure, is_verbose, warnings,
+                      height)
+    else:
+        out.lines(warnings)
+        _show_place(out, located)
+
+
+def _show_failure(out: Terminal, located: Located, last: Failure,
+                  is_verbose: bool, warnings: Sequence[str], height: int
+                  ) -> None:
+    """The failure comes last, because all else may scroll off the screen."""
+    grade, place, test = located.grade, located.place or Place(), last.test
+    heading = headings.of_failure(out, test, last.lab, headings.remark(last))
+    full = explanation.fields(test, last.lab, located.workspace, out.columns,
+                              is_verbose)
+    full.update(_safety_field(last))
+    full.update(_unpaid_field(last.lab))
+    if place.changed:
+        full = layout.ordered({**full, **_changed_field(out, place)})
+    offer = " (-v adds a hint)" if test.hint and "hint" not in full else ""
+    verdict = wrap(f"{_score_text(grade)}{offer}. {place.reason}", out.columns)
+    ending = [*verdict, *_next(out, place)]
+    height -= explanation.rows([*heading, *ending], out.columns)
+    fields, left_out = lead_up.fit_screen(full, test, height, out.columns)
+    evidence = explanation.evidence(test, {**fields, **left_out})
+    if out.is_live:  # A terminal would break long lines inside words.
+        evidence = explanation.folded(evidence, out.columns)
+    if details := out.labelled({**evidence, **left_out}):
+        out.lines(["", out.paint(f"Details of {test.name}", BOLD), *details])
+    groups = summary.groups(grade, test.name, out.columns)
+    if groups and any(lab.is_begun for lab in grade.labs):
+        out.lines(["", out.paint(groups[0], BOLD), *groups[1:]])
+    out.lines([*warnings, *heading, *out.labelled(fields)])
+    if place.advice:
+        out.lines(ending)
+
+
+def _show_place(out: Terminal, located: Located) -> None:
+    """Names the step or the lab to start, if no failure is explained."""
+    grade, place, has_unstarted = located.grade, located.place, False
+    workspace = located.workspace
+    if grade.interrupted:
+        return
+    for lab in () if place and place.reason else grade.labs:
+        # After a lab that is not started, only a lab with work needs this.
+        if workspace.blocks(lab) and (lab.is_begun or not has_unstarted):
+            first = workspace.unwritten[lab.name][0]
+            out.lines(["", *wrap(
+                f"{lab.title} runs on your code for {first.title}, which is "
+                "not written yet. The tests cannot pass until you write that "
+                "earlier lab.", out.columns)])
+            readme = assignment(lab).parents[1] / first.folder / "README.md"
+            out.lines(_next(out, place or Place(
+                action=f"{first.title}. Begin with {short_path(readme)}")))
+            return
+        if not lab.is_begun:
+            has_unstarted = True
+            readme = assignment(lab)
+            place = place or Place(
+                action=f"{lab.title}. Begin with {short_path(readme)}")
+    if place and place.reason:
+        out.lines(["", *place.failure,
+                   *out.labelled(_changed_field(out, place)),
+                   *wrap(place.reason, out.columns)])
+    if place:
+        out.lines(_next(out, place))
+
+
+def _next(out: Terminal, place: Place) -> List[str]:
+    """A command is never broken, so that it can be copied."""
+    line = f"Next: {place.text}"
+    lines = wrap(line, out.columns)
+    if place.command and len(line) > out.columns:
+        lines = [*wrap(f"Next: {place.advice}", out.columns),
+                 f"Run: {place.command}"]
+    return [out.paint(line, BOLD) for line in lines]
+
+
+def _changed_field(out: Terminal, place: Place) -> Fields:
+    return {"changed": wrap(place.changed, out.columns - LABEL_WIDTH)}
+
+
+def _score_text(grade: Grade) -> str:
+    if grade.stopped:
+        return "Stopped at the first failure" \
+            if grade.stopped.reason is StopReason.FIRST_FAILURE \
+            else "Incomplete score; --keep-going runs the rest"
+    tests = [test for test in grade.tests() if not test.unwritten]
+    count = sum(test.was_run and did_fail(test) for test in tests)
+    if count and grade.score >= grade.max_score:  # A score would hide that.
+        return f"{count} of {plural(len(grade.tests()), 'test')} failed"
+    failed = f"; {plural(count, 'test')} failed" if count else ""
+    if skipped := sum(bool(test.needs) for test in tests):
+        failed += f"{',' if count else ';'} {skipped} not run"
+    return f"Score: {grade.score}/{grade.max_score}{failed}"
+
+
+def _safety_field(failure: Failure) -> Fields:
+    """Names the test that withholds the share for safety, and its replay."""
+    test = withholder(failure.lab)
+    if test is None:
+        return {}
+    points = plural(failure.lab.deduction.withheld, "point")
+    if test is failure.test:
+        return {"safety": [f"this test withholds {points}"]}
+    return {"safety": [f"another test withholds {points}: {test.replay}"]}
+
+
+def _unpaid_field(lab: LabResult) -> Fields:
+    """How many points of passed tests await new work (course/new_work.py)."""
+    waiting = [test for test in lab.counted.tests if test.unpaid]
+    if not waiting:
+        return {}
+    points = sum(cause.points for cause in causes.unpaid(lab.as_json()))
+    needed = waiting[0].new_work.split()[0]
+    return {"unpaid": [f"{points:g} more for passed tests, once you pass new "
+                       f"tests such as {needed}"]}
