@@ -34,6 +34,8 @@ PASSING = ("seconds", "cpu_seconds", "graded_at", "kit")  # of meta: no results
 
 
 class Class(unittest.TestCase):
+    seeds = ()  # Without these options, each results directory has a secret.
+
     def setUp(self):
         self._folder = tempfile.TemporaryDirectory(prefix="cv-test-")
         self.folder = pathlib.Path(self._folder.name)
@@ -57,7 +59,7 @@ class Class(unittest.TestCase):
     def words(self, *more, out=None):
         return [sys.executable, "-B", str(COMMAND), *map(str, more), "--out",
                 str(out or self.out), "--grader", str(FAKE),
-                "--allow-weak-sandbox"]
+                *self.seeds, "--allow-weak-sandbox"]
 
     def env(self):
         """Each grade copies BUILD, of which the fake needs nothing."""
@@ -199,6 +201,7 @@ class Grading(Class):
                           in self.results().values()], [2, 2, 2])
 
     def test_one_by_one_is_the_same_as_all_at_once(self):
+        self.seeds = "--seed", "1"
         self.grade("--twice", 0)
         other = self.folder / "other"
         several = [preloaded.Popen(
@@ -289,6 +292,7 @@ class Stopped(Class):
         self.assertEqual(len(self.results()), 6)
 
     def test_killed_it_goes_on_to_the_same_end(self):
+        self.seeds = "--seed", "1"
         self.play(lambda process: process.kill(), -signal.SIGKILL)
         whole = self.folder / "whole"
         self.run_it(self.handed, "--twice", 0, out=whole)
