@@ -74,6 +74,14 @@ $(if $(and $(private_mode),$(filter-out help _overview clean,$(MAKECMDGOALS))),\
     $(shell mkdir -p $(private_mode) $(BUILD) 2>/dev/null))
 endif
 
+# Another directory may hold the user's files, which make clean keeps (clean.sh).
+ifneq ($(BUILD),build)
+ifeq ($(wildcard $(BUILD)/.before-conclave)$(is_dry),)
+$(if $(filter-out help _overview clean,$(MAKECMDGOALS)),$(shell \
+    { mkdir -p $(BUILD) && ls -A $(BUILD) >$(BUILD)/.before-conclave; } 2>/dev/null))
+endif
+endif
+
 # What is missing on this machine is installed before anything is compiled.
 $(BUILD)/needs: grader/needs
 	@sh grader/needs --simulator && mkdir -p $(private_mode) $(BUILD) && touch $@

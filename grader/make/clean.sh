@@ -1,0 +1,30 @@
+#!/bin/sh
+# clean.sh BUILD - deletes what the kit has made in a build directory.
+#
+# build/ is the kit's own. Another directory may hold the user's files too, so an
+# entry is deleted only if the kit uses its name, and if it is not in the list of
+# what was there before the first build (settings.mk and launch.py write that).
+
+[ "$1" != build ] || exec rm -rf build
+[ -d "$1" ] || exit 0
+before=$1/.before-conclave
+
+if [ -f "$before" ]; then
+    for path in "$1"/*; do
+        name=${path##*/}
+        case $name in
+        release | debug | asan | x86_64 | aarch64 | clang | needs | needs-libuv | \
+            tried-libuv | cache | cluster.conf | submission.tar.gz | \
+            demo | demo-* | playground | tours | learn | debugged-test | \
+            last-failures | passed | timelines | untrusted-archives | \
+            handout | sample | mutants | steps | patches | manual | example | \
+            demands.md | soak.txt | kit-* | compared-kits-* | lab-packages | \
+            mypy | javascript | test-costs.json | tests-*.lock)
+            grep -qxF -e "$name" "$before" || rm -rf -- "$path" "$1/.$name.lock" || exit
+            ;;
+        esac
+    done
+    rm -f -- "$before"
+fi
+rmdir -- "$1" 2>/dev/null || [ -z "$(ls -A -- "$1")" ] ||
+    echo "The other files in $1 stay, because they may be yours."
