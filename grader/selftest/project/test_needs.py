@@ -6,6 +6,7 @@ package that was "installed" is a file in a folder, and what the stand-ins were
 called with is a log.
 """
 
+import os
 import pathlib
 import shutil
 import subprocess
@@ -127,6 +128,20 @@ class Needs(unittest.TestCase):
                 self.assertEqual(self.run_needs()[0], 0)
                 self.assertEqual(self.calls(), [call])
                 self.without(name)
+
+    def test_a_user_at_a_terminal_is_asked_first(self):
+        self.without("make")
+        self.manager("apt-get", self.makes("make"))
+        for answer, status in (b"n\n", 1), (b"\n", 0):
+            self.assertEqual(self.calls(), [])
+            keyboard, terminal = os.openpty()
+            for end in keyboard, terminal:
+                self.addCleanup(os.close, end)
+            os.write(keyboard, answer)
+            self.assertEqual(subprocess.call(
+                [NEEDS], env={"PATH": str(self.bin)}, stdin=terminal,
+                stdout=terminal, stderr=terminal, timeout=300), status)
+        self.assertEqual(self.calls(), ["apt-get install -y -q make"])
 
     def test_sudo_is_used_where_needed(self):
         self.tool("id", "echo 1000")
