@@ -1,9 +1,9 @@
 """Packages for graders elsewhere. Those that the staff uploads hold what grading
-needs of this tree, the reference and the hidden tests included; those that are
-published, what students have.
+needs of this tree, with the reference and the hidden tests of the graded labs and
+those below; those that are published, what students have.
 
 At a package's top lie conclave.json, which says what is graded and for how long
-(classroom/drive.py), and the course's secret, if one was given.
+(classroom/drive.py), and its labs' secret seeds, if a secret was given.
 """
 
 from __future__ import annotations
@@ -14,10 +14,11 @@ import pathlib
 import re
 import tarfile
 import uuid
+from dataclasses import replace
 from typing import Callable, Dict, List, NamedTuple, Optional, Sequence
 
 from classroom.drive import SECRET, SETTINGS, Settings
-from conclave.course import kit
+from conclave.course import kit, official
 from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
 from conclave.course.spec import HUNTING
@@ -34,7 +35,8 @@ from .tracked import Trouble, tracked
 _DRIVER = tuple(f"grader/classroom/{name}" for name in (
     "__init__.py", "drive.py", "common/", "results/", "intake/", "grading/"))
 _FOR_STAFF = (*kit.GRADING, "grader/packing/instructor.mk")
-_OURS = re.compile(r"solution/(\d+-[^/]+/[^/]+\.[ch]|hidden/(.+\.py|older/.+|catches))")
+_OURS = re.compile(r"solution/(\d+-[^/]+/[^/]+\.[ch]|hidden/(.+\.py|catches))")
+_LAB_OF = re.compile(r"solution/(?:hidden/)?(\d+-[^/]+)/")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 _SPACE = uuid.UUID("6d6dd0fc-8d2c-5a58-9c55-0b2e3a7f1c11")  # of our names
 
@@ -155,11 +157,21 @@ def _read(root: pathlib.Path, wanted: Callable[[str], bool]) -> Dict[str, Entry]
 
 def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
     """The part of this tree that grading needs."""
-    files = _read(root, lambda name: bool(
-        name.startswith(_FOR_STAFF + _DRIVER) and not name.startswith(kit.HUNT)
-        or _OURS.fullmatch(name)))
-    files.update(course_files(asked.plan, asked.courses,
-                              hidden=asked.secret is not None))
+    needed = _needed(asked)
+    folders = {one.lab.folder for one in needed}
+
+    def is_wanted(name: str) -> bool:
+        if _OURS.fullmatch(name):
+            lab = _LAB_OF.match(name)
+            return lab is None or lab[1] in folders
+        return name.startswith(_FOR_STAFF + _DRIVER) and not name.startswith(kit.HUNT)
+
+    files = _read(root, is_wanted)
+    names = {one.lab.name for one in needed}
+    plan = replace(  # Other labs' sections may name hidden tests that are not packed.
+        asked.plan, labs={name: one for name, one in asked.plan.labs.items() if name in names},
+        sections={title: one for title, one in asked.plan.sections.items() if one.name in names})
+    files.update(course_files(plan, needed, hidden=asked.secret is not None))
     for course in asked.courses:
         if course.lab.name in (asked.labs or asked.plan.labs) and \
                 course.tests[0].kind == HUNTING:
@@ -170,8 +182,29 @@ def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
         [course.lab.name for course in asked.graded()]).encode() + b"\n")
     stamp(files)  # Students see the version, so it must not depend on the secret.
     if asked.secret is not None:
-        files[SECRET] = Entry(asked.secret + b"\n")
+        files[SECRET] = _seeds(root, asked, asked.secret)
     return files
+
+
+def _graded_names(asked: Asked) -> List[str]:
+    return [*(asked.labs or asked.plan.labs), *(one.lab.name for one in asked.graded())]
+
+
+def _needed(asked: Asked) -> List[Course]:
+    """The graded labs, and those that they build on."""
+    names = set(_graded_names(asked))
+    below = {name for one in asked.courses if one.lab.name in names for name in one.lab.stages}
+    return [one for one in asked.courses if one.lab.name in names | below]
+
+
+def _seeds(root: pathlib.Path, asked: Asked, secret: bytes) -> Entry:
+    """A platform's sandbox may be weak, and the secret would give away other labs' seeds."""
+    seeds = official.SecretSeeds(secret, kit.number(root))
+    names = _graded_names(asked)
+    whole = graded(root, replace(asked.plan, labs={}), asked.courses)
+    return Entry(official.pack(seeds, kit.number(root), [
+        Course(one.lab, one.lab.with_checks(one.tests))
+        for one in (*whole, *asked.graded(True)) if one.lab.name in names]).encode())
 
 
 def gradescope(inside: Files, asked: Asked, minutes: float) -> Files:

@@ -101,9 +101,10 @@ def make_order(
 def first_seeds(settings: Settings) -> Optional[FirstSeeds]:
     """The source of the tests' first seeds, or None if that is --seed."""
     if settings.secret is not None:
-        return official.SecretSeeds(
-            official.read_secret(settings.secret), kit.number(ROOT)
-        )
+        secret = official.read_secret(settings.secret)
+        if secret.startswith(official.PackedSeeds.START):
+            return official.PackedSeeds(settings.secret)
+        return official.SecretSeeds(secret, kit.number(ROOT))
     if settings.official and not (settings.published or settings.replay):
         raise UsageError(
             "--official needs seeds that students do not know: pass the "
