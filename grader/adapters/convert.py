@@ -9,7 +9,7 @@ import pathlib
 import sys
 from typing import Callable, Dict, Optional, Sequence
 
-from basics import access_notes, privacy
+from basics import privacy
 from conclave.course import course_staff
 
 from . import (autolab, classroom50, github, gradescope, markdown, prairielearn,
@@ -70,8 +70,6 @@ def main(words: Optional[Sequence[str]] = None) -> int:
             with contextlib.ExitStack() as stack:
                 if options.all:
                     stack.enter_context(privacy.private(options.out, staff=course_staff.find()))
-                    for note in access_notes.output_notes(options.out):
-                        print(note, file=sys.stderr)
                 stack.enter_context(privacy.open_file(options.out, "w")).write(made)
     except BadResult as error:
         print(f"convert: {error}", file=sys.stderr)

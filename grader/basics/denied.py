@@ -43,5 +43,5 @@ def _owner_and_remedy(path: Path, mode: str) -> str:
     owner = owner_of(path)
     if path.stat().st_uid == os.getuid():
         return f"{owner}; run: chmod {mode} {shlex.quote(str(path))}"
-    return (f"{owner}; ask {owner} to share it with the staff (see "
-            "docs/instructor.md#shared-servers)")
+    return (f"{owner}; ask {owner} to name you in the course file's key "
+            "`staff` (see docs/instructor.md#shared-servers)")

@@ -5,7 +5,7 @@ import os
 import pathlib
 import re
 import subprocess
-from typing import Iterator
+from typing import Iterator, Optional
 
 from . import lab_names
 from .manifest import MANIFEST, Trouble, read_manifest
@@ -24,6 +24,17 @@ def _output(directory: pathlib.Path, *args: str) -> bytes:
         return subprocess.run(["git", *args], cwd=directory,
                               capture_output=True).stdout
     return b""
+
+
+def history_of(root: pathlib.Path, name: str) -> Optional[pathlib.Path]:
+    """The .git directory that holds a path of the kit, which may be above the
+    kit or in another worktree."""
+    if (root / ".git").is_dir():
+        return root / ".git"
+    if not _output(root, "ls-files", "--", name):
+        return None
+    found = _output(root, "rev-parse", "--git-common-dir").rstrip(b"\n")
+    return root / os.fsdecode(found) if found else None
 
 
 def _was_committed(root: pathlib.Path, pattern: str) -> bool:

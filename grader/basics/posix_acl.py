@@ -15,26 +15,17 @@ from typing import Dict, Tuple, Union
 
 USER, GROUP = 2, 8  # the tags of the entries that have an id
 OWNER, OWN_GROUP, _MASK, OTHERS = ((tag, 2**32 - 1) for tag in (1, 4, 16, 32))
-_ACCESS, _DEFAULT = "system.posix_acl_access", "system.posix_acl_default"
+_ACCESS = "system.posix_acl_access"
 Acl = Dict[Tuple[int, int], int]  # effective permissions, by tag and id
 
 
 def read(path: Path) -> Acl:
-    mode = path.stat().st_mode
-    return _read(path, _ACCESS) or {
-        OWNER: mode >> 6 & 7, OWN_GROUP: mode >> 3 & 7, OTHERS: mode & 7}
-
-
-def default(directory: Path) -> Acl:
-    """What new files inherit. It is empty for most directories."""
-    return _read(directory, _DEFAULT)
-
-
-def _read(path: Path, attribute: str) -> Acl:
     try:
-        entries = struct.iter_unpack("<HHI", os.getxattr(path, attribute)[4:])
+        entries = struct.iter_unpack("<HHI", os.getxattr(path, _ACCESS)[4:])
     except OSError:
-        return {}
+        mode = path.stat().st_mode
+        return {OWNER: mode >> 6 & 7, OWN_GROUP: mode >> 3 & 7,
+                OTHERS: mode & 7}
     acl = {(tag, number): bits for tag, bits, number in entries}
     mask = acl.pop(_MASK, 7)
     return {key: bits if key in (OWNER, OTHERS) else bits & mask

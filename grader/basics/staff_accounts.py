@@ -12,8 +12,9 @@ import grp
 import os
 import pwd
 from pathlib import Path
-from typing import NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Iterable, List, NamedTuple, Optional, Sequence, Set, Tuple
 
+from . import posix_acl
 from .posix_acl import GROUP, USER
 
 Member = Tuple[int, int]  # USER or GROUP, and its id
@@ -21,35 +22,32 @@ Member = Tuple[int, int]  # USER or GROUP, and its id
 
 class Staff(NamedTuple):
     names: Sequence[str] = ()  # as in the course file; none without the key
-    course: Optional[Path] = None
     members: Sequence[Member] = ()
     unknown: Sequence[str] = ()
 
-    def includes(self, member: Member, *further_accounts: int) -> bool:
+    def includes(self, member: Member) -> bool:
         """A group is included if it is listed, or all of its accounts are."""
         tag, number = member
         if member in self.members:
             return True
         if tag == USER:
-            return number in further_accounts or any(
+            return any(
                 (GROUP, group) in self.members for group in _groups_of(number))
         accounts = _accounts_in(number)
         return bool(accounts) and all(
-            self.includes((USER, account), *further_accounts)
-            for account in accounts)
+            self.includes((USER, account)) for account in accounts)
 
 
 def resolve(names: Sequence[str], course: Optional[Path]) -> Staff:
     """The course file's owner is staff too, who could edit the list anyway."""
     if not (names and course):
-        return Staff(course=course)
+        return Staff()
     found = {name: find(name) for name in names}
     members = list(dict.fromkeys(filter(None, found.values())))
     owner = course.stat().st_uid
     if owner and not Staff(members=members).includes((USER, owner)):
         members.append((USER, owner))
-    return Staff(names, course, members,
-                 [name for name in found if not found[name]])
+    return Staff(names, members, [name for name in found if not found[name]])
 
 
 def find(name: str) -> Optional[Member]:
@@ -74,10 +72,42 @@ def name_of(member: Member) -> str:
         return str(number)
 
 
-def spelling(member: Member) -> str:
-    """How the key names it. The key's names have no spaces."""
-    name = str(member[1]) if " " in name_of(member) else name_of(member)
-    return name if find(name) == member else f"@{name}"
+def described(members: Iterable[Member]) -> str:
+    return " and ".join(
+        f"the {'account' if member[0] == USER else 'group'} {name_of(member)}"
+        for member in sorted(members))
+
+
+def owning_group(staff: Staff, directory: Path) -> Optional[Member]:
+    """The group of the staff's files, which needs no ACL."""
+    for member in staff.members:
+        if member[0] == GROUP:
+            return member
+    own = GROUP, directory.stat().st_gid
+    if not posix_acl.is_supported(directory) and staff.includes(own):
+        return own
+    return None
+
+
+def notes(staff: Staff, directory: Path) -> List[str]:
+    """Why someone whom the key names may get no access in this directory."""
+    lines = [f"note: staff: this machine has no account or group '{name}', "
+             "so it gets no access" for name in staff.unknown]
+    if len(staff.names) == 1 and not staff.names[0].isdecimal():
+        name = staff.names[0]
+        namesake = find(f"@{name}")
+        if namesake and not staff.includes(namesake):
+            lines.append(f"note: staff: '{name}' means the account; for the "
+                         f"group, write: staff = @{name}")
+    if not posix_acl.is_supported(directory):
+        group = owning_group(staff, directory)
+        served = Staff(members=[(USER, os.geteuid()), *filter(None, [group])])
+        lacking = [one for one in staff.members if not served.includes(one)]
+        if lacking:
+            lines.append(f"note: staff: {directory} has no POSIX ACLs, so "
+                         f"{described(lacking)} cannot get access to new "
+                         "files; name one group that has all of the staff")
+    return lines
 
 
 def _groups_of(account: int) -> Sequence[int]:

@@ -26,7 +26,7 @@ class Source(unittest.TestCase):
 class Unreadable(Server):
     def assert_unreadable(self, output, name):
         self.assertRegex(output, f"{name} is unreadable: .* belongs to user "
-                         f"{INSTRUCTOR}; ask user {INSTRUCTOR} to share")
+                         f"{INSTRUCTOR}; ask user {INSTRUCTOR} to name you")
         self.assertNotRegex(output, "no longer exists|not exist|--withdraw")
 
     def test_a_colleagues_input_file_still_counts(self):
@@ -101,6 +101,7 @@ class Unreadable(Server):
         self.start(CLOSED, PRIVATE)
         for lab in LABS:
             self.grade(INSTRUCTOR, lab)
+        os.chmod("election/results", 0o700)
         self.assert_unreadable(self.run_as(ASSISTANT, "--report rpc/results"),
                                "election/results/marks.csv")
 

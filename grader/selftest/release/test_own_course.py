@@ -12,7 +12,6 @@ from unittest import mock
 
 import doc_pages
 from authoring import consistency
-from basics import access_notes
 from conclave.course import course_file, discover
 from packing import __main__ as packing
 from packing import links, files, site_pages
@@ -136,10 +135,7 @@ class MitOrder(unittest.TestCase):
         self.assertRegex(output, r"Warning: \S+Answers.pdf was not packed")
 
     def test_an_autograder_names_its_points_and_keeps_its_file_name(self):
-        with mock.patch.object(access_notes, "notes", lambda *paths, secret: [
-                f"Readers of {path}" for path in paths]):
-            output = self.make("gradescope", "--no-check", "--labs", "16", "2")
-        self.assertRegex(output, r"Readers of .*-gradescope-.*\.zip")
+        output = self.make("gradescope", "--no-check", "--labs", "16", "2")
         self.assertIn("Points to enter on Gradescope: 174 (election: 110, "
                       "mapreduce: 64)", output)
         self.assertRegex(output, r"/conclave-gradescope-[\d.]+\+\w{10}\.zip\n")

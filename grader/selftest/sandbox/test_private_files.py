@@ -5,7 +5,6 @@ import io
 import json
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -14,7 +13,7 @@ import time
 import unittest
 from unittest import mock
 
-from basics import access_notes, denied, privacy, staff_accounts
+from basics import denied, existing_access, git, privacy, staff_accounts
 from conclave.course.course_file import CourseFile
 from packing import __main__ as packing
 from packing import archive
@@ -35,88 +34,29 @@ class InOpenDirectory(unittest.TestCase):
 
 
 class Modes(InOpenDirectory):
-    def test_only_a_directory_for_the_staff_gives_its_group_access(self):
-        for directory, expected in ((0o755, 0o600), (0o770, 0o600),
-                                    (0o2775, 0o600), (0o2770, 0o660),
-                                    (0o2750, 0o600)):
-            self.top.chmod(directory)
-            path = self.top / oct(directory) / "marks.csv"
+    def test_no_directory_gives_its_group_access(self):
+        for mode in 0o755, 0o770, 0o2775, 0o2770, 0o2750:
+            self.top.chmod(mode)
+            place = self.top / oct(mode)
             with privacy.private():
-                archive.replace(path, b"")
-            self.assertEqual(path.stat().st_mode & 0o777, expected, path)
+                archive.replace(place / "new/text", b"")
+                archive.write_folder({"run": archive.Entry(b"", True)},
+                                     place / "package")
+            for name, expected in (("new", 0o700), ("new/text", 0o600),
+                                   ("package", 0o700), ("package/run", 0o700)):
+                path = place / name
+                self.assertEqual(path.stat().st_mode & 0o777, expected, path)
         self.assertEqual(os.umask(0o022), 0o022)
 
-    def test_the_group_gets_nothing_outside_the_staffs_directory(self):
-        staff = self.top / "staff"
-        staff.mkdir()
-        staff.chmod(0o2770)
-        (staff / "inner").mkdir()
-        (staff / "inner").chmod(0o2775)
-        program = {"run": archive.Entry(b"", True)}
+    def test_an_open_file_is_private_once_it_is_rewritten(self):
+        replaced, opened = self.top / "replaced", self.top / "opened"
+        for path in replaced, opened:
+            path.touch(0o644)
         with privacy.private():
-            for directory in staff, staff / "inner", self.top:
-                archive.replace(directory / "new/text", b"")
-                archive.write_folder(program, directory / "package")
-        for directory, mask in ((staff, 0o770), (staff / "inner", 0o770),
-                                (self.top, 0o700)):
-            for name, mode in (("new", 0o777), ("new/text", 0o666),
-                               ("package", 0o777), ("package/run", 0o777)):
-                self.assertEqual((directory / name).stat().st_mode & 0o777,
-                                 mode & mask, directory / name)
-
-    def test_results_give_their_access_unless_anyone_could_plant_them(self):
-        (self.top / "students").mkdir()
-        (self.top / "class.json").touch()
-        for mode, expected in (0o755, 0o644), (0o1777, 0o600):
-            self.top.chmod(mode)
-            with privacy.private():
-                archive.replace(self.top / oct(mode), b"")
-            self.assertEqual((self.top / oct(mode)).stat().st_mode & 0o777,
-                             expected)
-
-    def test_a_group_that_might_expect_access_and_gets_none_is_named(self):
-        for mode, inner, is_named in (
-                (0o2775, 0o2755, True), (0o2755, 0o2755, False),
-                (0o3777, 0o2755, False), (0o2775, 0o2700, False),
-                (0o755, 0o2750, True), (0o755, 0o750, False),
-                (0o2770, 0o2755, False)):
-            path = self.top / f"{mode}-{inner}/marks.csv"
-            path.parent.mkdir()
-            path.parent.chmod(inner)
-            self.top.chmod(mode)
-            with privacy.private(path), \
-                    mock.patch.object(staff_accounts.Staff, "includes",
-                                      lambda *_: False):
-                notes = "".join(access_notes.notes(path))
-                archive.replace(path, b"")
-                self.assertNotIn("no access",
-                                 "".join(access_notes.notes(path)))
-            self.assertEqual(f"will get no access to {path}. List colleagues"
-                             in notes, is_named, (mode, inner))
-
-    @unittest.skipUnless(shutil.which("setfacl"), "needs setfacl")
-    def test_an_acls_mask_is_not_taken_for_the_groups_permissions(self):
-        (self.top / "inner").mkdir()
-        (self.top / "inner").chmod(0o2755)
-        self.top.chmod(0o2750)
-        subprocess.check_call(
-            ["setfacl", "-m", f"u:{COLLEAGUE}:rwx", self.top])
-        with privacy.private():
-            archive.replace(self.top / "inner/file", b"")
-        self.assertEqual((self.top / "inner/file").stat().st_mode & 0o777,
-                         0o600)
-
-    @unittest.skipUnless(shutil.which("setfacl"), "needs setfacl")
-    def test_a_file_that_was_closed_does_not_inherit_an_acl_again(self):
-        subprocess.check_call(
-            ["setfacl", "-m", f"d:u:{COLLEAGUE}:rwx", self.top])
-        path = self.top / "term.csv"
-        for mode, count in (0o660, 1), (0o600, 0):
-            with privacy.private():
-                archive.replace(path, b"")
-            self.assertEqual(path.stat().st_mode & 0o777, mode)
-            self.assertEqual(len(access_notes.notes(path)), count)
-            path.chmod(0o600)
+            archive.replace(replaced, b"")
+            privacy.open_file(opened, "w").close()
+        for path in replaced, opened:
+            self.assertEqual(path.stat().st_mode & 0o777, 0o600)
 
     def test_the_rule_applies_neither_to_packages_nor_through_links(self):
         self.top.chmod(0o2770)
@@ -126,7 +66,7 @@ class Modes(InOpenDirectory):
         (tree / "link").symlink_to(outside)
         with privacy.private():
             privacy.grant(tree, self.top / "place")
-        self.assertEqual(tree.stat().st_mode & 0o777, 0o770)
+        self.assertEqual(tree.stat().st_mode & 0o777, 0o700)
         self.assertEqual((outside / "file").stat().st_mode & 0o777, 0o644)
 
     def test_an_unreadable_secret_is_not_called_missing(self):
@@ -134,23 +74,29 @@ class Modes(InOpenDirectory):
         with mock.patch.object(denied, "unreadable", return_value="why"):
             self.assertEqual(packing._privacy_advice(plan)[-1], "note: why")
 
-    def test_an_instructor_is_advised_before_students_start(self):
-        kit, secret = self.top / "kit", self.top / "my secret"
+    def test_packing_closes_the_solutions_and_the_secret(self):
+        kit, secret = self.top / "course/kit", self.top / "my secret"
         archive.replace(kit / "solution/rpc.c", b"")
+        for command in "init -q", "add .":
+            subprocess.check_call(["git", *command.split()], cwd=kit.parent)
+        self.assertEqual(git.history_of(kit, "solution").resolve(),
+                         kit.with_name(".git"))
         with mock.patch.object(packing, "ROOT", kit), \
                 mock.patch.object(packing.kit, "number", lambda _: "1.0"), \
-                contextlib.redirect_stdout(io.StringIO()):
-            notes = packing._privacy_advice(CourseFile(secret=secret))
-            self.assertEqual(len(notes), 2)
-            subprocess.check_call(notes[0].rpartition(": ")[2], shell=True)
-            self.assertRegex(notes[1], "create it: make secret$")
+                contextlib.redirect_stdout(io.StringIO()), \
+                contextlib.redirect_stderr(io.StringIO()) as notes:
+            advice, = packing._privacy_advice(CourseFile(secret=secret))
+            self.assertRegex(advice, "create it: make secret$")
             self.assertEqual(
                 packing.main(["secret", "--secret", str(secret)]), 0)
             self.assertEqual(
                 packing._privacy_advice(CourseFile(secret=secret)), [])
             secret.chmod(0o644)
             note, = packing._privacy_advice(CourseFile(secret=secret))
-        self.assertIn("Replace the secret, and run: chmod o-rwx", note)
+        self.assertRegex(note, "is now closed; .*`staff`.* replace the secret")
+        self.assertEqual(notes.getvalue().count("is now closed"), 2)
+        for path in kit / "solution", kit.with_name(".git"), secret:
+            self.assertEqual(path.stat().st_mode & 0o077, 0, path)
         self.assertGreater(len(secret.read_text()), 32)
 
     def test_a_site_behind_a_link_stays_readable_when_it_is_rewritten(self):
@@ -173,33 +119,19 @@ class Modes(InOpenDirectory):
                 self.assertEqual((self.top / name).stat().st_mode & 0o777,
                                  mode & ~mask, name)
 
-    def test_only_a_file_that_others_can_reach_gets_a_note(self):
-        results = self.top / "results"
-        archive.replace(results / "marks.csv", b"")
-        (results / "link").symlink_to("/etc/passwd")
-        others, users = "other accounts on this machine", "the group users"
-        for modes, group, readers in (
-                ((0o711, 0o755, 0o644), "ada", [others]),
-                ((0o711, 0o755, 0o644), "users", [others]),
-                ((0o700, 0o755, 0o644), "ada", []),
-                ((0o755, 0o700, 0o644), "ada", []),
-                ((0o755, 0o755, 0o600), "users", []),
-                ((0o750, 0o750, 0o640), "ada", []),
-                ((0o750, 0o755, 0o644), "users", [users]),
-                ((0o750, 0o750, 0o640), "users", [users])):
-            for path, mode in zip((self.top, results, results / "marks.csv"),
-                                  modes):
-                path.chmod(mode)
-            accounts = {os.geteuid(), STUDENT if group == "users" else 0}
-            with mock.patch.object(staff_accounts, "_accounts_in",
-                                   lambda _: accounts), \
-                    mock.patch("grp.getgrgid", return_value=[group]):
-                notes = access_notes.notes(
-                    results, None, self.top / "missing")
-            self.assertEqual(
-                [(note.partition(" can read")[0], note.split()[-1])
-                 for note in notes],
-                [(f"note: {who}", str(results)) for who in readers], modes)
+    def test_a_directory_with_other_uses_is_never_shared(self):
+        staff = staff_accounts.Staff(["colleague"],
+                                     [(staff_accounts.USER, COLLEAGUE)])
+        with privacy.private():
+            for name in "students/ann/result.json", "class.json", "thesis/text":
+                archive.replace(self.top / name, b"")
+        self.assertFalse(existing_access.protect_results(self.top, staff))
+        self.assertEqual(self.top.stat().st_mode & 0o777, 0o755)
+        self.assertEqual((self.top / "thesis").stat().st_mode & 0o777, 0o700)
+        (self.top / "class.json").chmod(0o644)
+        note, = existing_access.protect_results(self.top, staff)
+        self.assertIn("is now closed", note)
+        self.assertEqual(self.top.stat().st_mode & 0o027, 0)
 
 
 @unittest.skipUnless(os.geteuid() == 0, "needs root, to act as other users")
@@ -237,6 +169,8 @@ class SecondAccount(InOpenDirectory):
         """Runs a command while a student tries to read its files."""
         environment = {"PATH": "/usr/bin:/bin", "TMPDIR": f"{self.top}/tmp",
                        "HOME": f"{self.top}/in"}
+        if (self.top / "in/course.ini").exists():
+            environment["CONCLAVE_COURSE"] = f"{self.top}/in/course.ini"
         if not user:
             environment["PATH"] = os.environ["PATH"]
         seen = set()
@@ -260,8 +194,6 @@ class SecondAccount(InOpenDirectory):
             user, umask, "grader/grade-class ../in/class --out ../out/results "
             "--lab election --only election/one_vote_a_term --twice 0 "
             f"--secret ../in/secret {options}")
-        self.assertEqual(re.findall("note: (.*) can read", output),
-                         [f"the group {STAFF}"] if user else [])
         meta = json.loads(
             (self.top / "out/results/students/ada/meta.json").read_text())
         self.assertGreater(meta["score"], 0, output)
@@ -282,6 +214,8 @@ class SecondAccount(InOpenDirectory):
         results = self.top / "out/results"
         shutil.rmtree(results)
         results.mkdir()
+        course = self.top / "in/course.ini"
+        course.write_text(f"[course]\nstaff = @{STAFF}\n")
         subprocess.run(["chown", "-R", str(ASSISTANT), self.top], check=True)
         os.chown(results, ASSISTANT, STAFF)
         results.chmod(0o2770)
@@ -297,15 +231,16 @@ class SecondAccount(InOpenDirectory):
         shared = self.readable_by(COLLEAGUE, STAFF)
         self.assertCountEqual(shared, [
             str(path.relative_to(self.top))
-            for path in (results, *results.rglob("*"))])
+            for top in (results, self.top / "out/export")
+            for path in (top, *top.rglob("*"))])
+        course.unlink()
         for line in (
                 "grade rpc/echo --solution --world sim --no-memory-checks "
                 "--html ../out/pages --json ../out/own.json --junit",
                 "convert text ../out/own.json --all -o"):
             path = results / line.split()[0]
-            self.assertIn(f"the group {STAFF} can read {results}.",
-                          self.run_watched(ASSISTANT, 0,
-                                           f"grader/{line} {path}"))
+            self.run_watched(ASSISTANT, 0, f"grader/{line} {path}")
+            self.assertEqual(path.stat().st_mode & 0o077, 0)
 
         self.run_watched(
             0, 0, "grader/grade rpc/echo --solution --world sim "
@@ -318,5 +253,5 @@ class SecondAccount(InOpenDirectory):
         report = subprocess.run(
             [sys.executable, ROOT / "grader/grade-class", "--report", results],
             text=True, capture_output=True)
-        self.assertIn(f"chmod o-rwx {results}\n", report.stdout)
-        self.assertEqual(results.stat().st_mode & 0o7777, 0o2775)
+        self.assertIn(f"{results} was open to other accounts", report.stdout)
+        self.assertEqual(self.readable_by(STUDENT), [])

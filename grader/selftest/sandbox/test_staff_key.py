@@ -15,7 +15,7 @@ import unittest
 from unittest import mock
 
 from adapters import convert
-from basics import access_notes, posix_acl, privacy, staff_accounts, atomic
+from basics import atomic, existing_access, posix_acl, privacy, staff_accounts
 from basics.posix_acl import GROUP, USER
 from conclave import cli
 from conclave.command.options import parse
@@ -83,14 +83,12 @@ class Key(unittest.TestCase):
             return packing.main(words), output.getvalue()
 
     def test_a_name_is_an_account_or_else_a_group(self):
-        staff = self.staff("cs, @cs tas 7 @7 nobody a\0b 99999999999 ann ann")
+        staff = self.staff("cs, @cs tas 7 @7 nobody 99999999999 ann ann")
         self.assertEqual(staff.members, [
             (USER, CS), (GROUP, CS), (GROUP, STAFF), (USER, 7), (GROUP, 7),
             (USER, ANN)])
-        self.assertEqual(staff.unknown, ["nobody", "a\0b", "99999999999"])
-        for member in *staff.members, (GROUP, USERS):
-            name = staff_accounts.spelling(member)
-            self.assertEqual(self.staff(name).members, [member])
+        self.assertEqual(staff.unknown, ["nobody", "99999999999"])
+        self.assertIsNone(staff_accounts.find("a\0b"))
 
     def test_the_course_files_owner_is_staff(self):
         os.chown(self.course, ANN, ANN)
@@ -98,52 +96,21 @@ class Key(unittest.TestCase):
         self.assertEqual(self.staff("tas").members, [(GROUP, STAFF)])
 
     def test_an_accounts_namesake_group_is_personal_only_without_others(self):
-        secret = self.top / "secret"
-        secret.touch(0o640)
         for owner, count in (ANN, 0), (CS, 1):
-            os.chown(secret, owner, owner)
-            self.assertEqual(len(access_notes.notes(secret)), count)
             name = staff_accounts.name_of((USER, owner))
-            notes = access_notes.about_staff(self.staff(name), self.top)
+            notes = staff_accounts.notes(self.staff(name), self.top)
             self.assertEqual([note.split()[-1] for note in notes],
                              ["@cs"] * count)
 
-    def test_a_group_of_listed_accounts_raises_no_alarm(self):
-        secret = self.top / "secret"
-        secret.touch(0o640)
+    def test_a_group_of_listed_accounts_is_not_shut_out(self):
         for names, group, count in (("ann bob", STAFF, 0), ("ann", STAFF, 1),
                                     ("ann bob", USERS, 1),
                                     ("tas sam", USERS, 0)):
+            secret = self.top / f"{names} {group}"
+            secret.touch(0o640)
             os.chown(secret, 0, group)
-            with privacy.private(staff=self.staff(names)):
-                self.assertEqual(len(access_notes.notes(secret)), count,
-                                 names)
-
-    def test_a_command_offers_the_key_once(self):
-        os.chown(self.top, ANN, STAFF)
-        self.top.chmod(0o2770)
-        with privacy.private(self.top / "new"):
-            note, = access_notes.notes(self.top / "new", self.course)
-            with privacy.private():
-                self.assertEqual(access_notes.notes(self.course), [])
-        self.assertRegex(note, "the group tas can read .*: staff = tas$")
-
-    def test_an_empty_directorys_future_readers_are_named(self):
-        results = self.top / "results"
-        results.mkdir()
-        os.chown(results, ANN, USERS)
-        results.chmod(0o2770)
-        with privacy.private(results):
-            note, = access_notes.notes(results)
-        self.assertIn(f"the group all users can read {results}.", note)
-
-    def test_a_new_file_in_open_results_gets_the_alarm_for_those(self):
-        (self.top / "students").mkdir()
-        (self.top / "class.json").touch()
-        (self.top / "class.json").chmod(0o644)
-        with privacy.private(self.top / "new"):
-            note, = access_notes.output_notes(self.top / "new", self.course)
-        self.assertTrue(note.endswith(f"Run: chmod o-rwx {self.top}"), note)
+            notes = existing_access.protect_secret(secret, self.staff(names))
+            self.assertEqual(len(notes), count, names)
 
     def test_without_acls_logins_get_access_only_through_their_group(self):
         unsupported = mock.Mock(side_effect=OSError(errno.ENOTSUP, ""))
@@ -155,19 +122,22 @@ class Key(unittest.TestCase):
             with mock.patch.multiple(os, getxattr=unsupported,
                                      setxattr=unsupported), \
                     privacy.private(path, staff=self.staff(names)):
-                self.assertEqual(len(access_notes.notes(path)), notes, path)
+                found = staff_accounts.notes(self.staff(names), self.top)
+                self.assertEqual(len(found), notes, path)
                 atomic.replace_file(path, "")
             self.assertEqual(self.access(path),
                              (mode, STAFF if mode & 0o60 else 0))
             self.assertEqual(path.stat().st_uid, ANN)
 
-    def test_a_pipe_gets_no_note(self):
+    def test_a_pipe_is_written_as_it_is(self):
         ends = os.pipe()
         for end in ends:
             self.addCleanup(os.close, end)
         pipe = pathlib.Path(f"/dev/fd/{ends[1]}")
         with privacy.private(pipe, staff=self.staff("ann bob")):
-            self.assertEqual(access_notes.output_notes(pipe), [])
+            with privacy.open_file(pipe, "w") as file:
+                file.write("text")
+        self.assertEqual(os.read(ends[0], 9), b"text")
 
     def test_root_gives_nothing_to_a_directorys_unlisted_owner(self):
         os.chown(self.top, SAM, USERS)
@@ -175,7 +145,7 @@ class Key(unittest.TestCase):
             atomic.replace_file(self.top / "new", "")
             atomic.replace_file(self.top / "no output", "")
         self.assertEqual((self.top / "new").stat().st_uid, 0)
-        self.assertEqual(self.access(self.top / "no output"), (0o600, USERS))
+        self.assertEqual(self.access(self.top / "no output"), (0o600, 0))
 
     @unittest.skipUnless(shutil.which("setfacl"), "needs setfacl")
     def test_a_default_acl_never_opens_a_file_before_the_rule_applies(self):
@@ -187,9 +157,6 @@ class Key(unittest.TestCase):
             archive.write_folder({}, self.top / "d")
         for name in "abcd":
             self.assertEqual((self.top / name).stat().st_mode & 0o077, 0, name)
-        with privacy.private(self.top / "new"):
-            note, = access_notes.notes(self.top / "new")
-        self.assertRegex(note, "the account sam will get no access .* `staff`")
 
     def test_the_key_is_in_no_package_and_no_digest(self):
         first, second = self.declare("tas"), self.declare("ann")

@@ -6,6 +6,8 @@ import pathlib
 import pickle
 import shutil
 import subprocess
+import sys
+import tempfile
 import traceback
 import unittest
 import zipfile
@@ -36,15 +38,14 @@ results = ../election/results
 
 
 class Directory(NamedTuple):
-    """A lab's directory, and whether the results in it are to be shared."""
+    """A lab's directory."""
 
     mode: int
-    is_shared: bool
     group: int = STAFF
     acl: str = ""
 
 
-CLOSED, PRIVATE = Directory(0o2770, True), Directory(0o755, False)
+CLOSED, PRIVATE = Directory(0o2770), Directory(0o755)
 
 
 def groups_of(user):
@@ -102,16 +103,34 @@ def make_directory(name, mode, group=EVERYONE, owner=INSTRUCTOR):
 
 @unittest.skipUnless(os.geteuid() == 0, "needs root, to act as other users")
 class Server(IntakeClass):
+    @classmethod
+    def setUpClass(cls):
+        """Packing closes the kit's solutions, so the accounts get a copy."""
+        super().setUpClass()
+        kit = pathlib.Path(tempfile.mkdtemp(prefix="cv-kit-", dir="/tmp"))
+        cls.addClassCleanup(shutil.rmtree, kit)
+        shutil.copytree(ROOT / "solution", kit / "solution",
+                        ignore=shutil.ignore_patterns("bugs"))
+        subprocess.run(["chmod", "-R", "a+rX", kit], check=True)
+        for name in "Makefile", "build", "grader", "handout", "labs":
+            (kit / name).symlink_to(ROOT / name)
+        for name, module in list(sys.modules.items()):
+            if name.startswith("classroom.") and hasattr(module, "ROOT"):
+                patch = mock.patch.object(module, "ROOT", kit)
+                patch.start()
+                cls.addClassCleanup(patch.stop)
+
     def setUp(self):
         super().setUp()
         self.addCleanup(os.umask, os.umask(0o022))
         os.chmod(".", 0o755)
-        needed = [ROOT / "solution/1-rpc", pathlib.Path.cwd(), os.__file__]
+        needed = [ROOT / "labs/1-rpc", pathlib.Path.cwd(), os.__file__]
         if readable(ASSISTANT, needed) != needed:
             self.skipTest("other accounts cannot read the kit or Python")
         # The commands then find their modules loaded and their caches filled.
         self.code("warm-up/ann/a.c", 1)
         self.do("warm-up --lab rpc --out warm-up-results", None)
+        list_groups(self)
         self.start(CLOSED, CLOSED)
 
     def setfacl(self, *arguments):
@@ -120,7 +139,8 @@ class Server(IntakeClass):
         if subprocess.call(["setfacl", *arguments]):
             self.skipTest("the temporary directory has no ACLs")
 
-    def start(self, *layout):
+    def start(self, *layout, staff=f"@{STAFF}"):
+        self.staff = staff
         for lab, directory in zip(LABS, layout):
             make_directory(lab, directory.mode, directory.group)
             if directory.acl:
@@ -145,15 +165,15 @@ class Server(IntakeClass):
                               f"My answer is {score}.\n")
 
     def course(self, user, keys=""):
-        os.chown(self.write(f"{user}/course.ini", COURSE.format(keys)),
-                 user, EVERYONE)
+        text = COURSE.format(keys)
+        if self.staff:
+            text = text.replace("[late]", f"staff = {self.staff}\n[late]")
+        os.chown(self.write(f"{user}/course.ini", text), user, EVERYONE)
 
     def declare(self, staff):
-        list_groups(self)
+        self.staff = staff
         for user in INSTRUCTOR, ASSISTANT:
-            path = pathlib.Path(f"{user}/course.ini")
-            path.write_text(COURSE.format("").replace(
-                "[late]", f"staff = {staff}\n[late]"))
+            self.course(user)
 
     def run_as(self, user, line, umask=0o022, statuses=(0, 1)):
         """Root works with the instructor's course file."""
