@@ -4,13 +4,12 @@ They take the place of the student's last upload, with its name and its time,
 until a download has another upload of that student.
 
     RESULTS/given/STUDENT/files/UPLOAD/    the files
-    RESULTS/given/STUDENT/given.json       the entry, and what it replaces
+    RESULTS/given/STUDENT/given.json       the upload that they replace
 """
 
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import datetime
 import os
 import pathlib
@@ -21,7 +20,7 @@ from basics import privacy
 
 from . import admission
 from .common.trouble import Trouble
-from .intake import entries, entry_json, unpack
+from .intake import entries, unpack
 from .intake.entries import Entry
 from .intake.platforms import Said
 from .marks import partners
@@ -55,11 +54,10 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
             raise
         row = Graded(entries.plain(name), inputs.results, {"absent": True})
     place = inputs.results / GIVEN / row.student
-    entry = _entry(row.student, row.meta, place / _FILES)
-    replaces = row.meta.get("upload", "")
-    earlier = store.read_json(place / _RECORD)
-    if earlier and replaces == unpack.fingerprint(_load(place, earlier)):
-        replaces = earlier["replaces"]
+    entry = _entry(place, row.meta)
+    facts = {**entry.facts(), "upload": row.meta.get("upload", "")}
+    if row.meta.get("is_given"):
+        facts = store.read_json(place / _RECORD) or facts
     privacy.mkdir(place.parent)
     with tempfile.TemporaryDirectory(dir=place.parent, prefix=".") as scratch:
         made = pathlib.Path(scratch, GIVEN)
@@ -70,13 +68,13 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
             row.meta.get("handed_in") or entries.newest_time(paths))
         for path in files.rglob("*"):
             os.utime(path, (when.timestamp(), when.timestamp()))
-        store.write_json(made / _RECORD, {"replaces": replaces,
-                                          "entry": entry_json.dumps(entry)})
+        store.write_json(made / _RECORD, facts)
         privacy.grant(made, place)
         store.settle(made, place, None)
     print(f"These files count for {identity.label(row)}"
-          + (", with the time of the upload that they replace" if replaces
-             else "") + f"; to undo that, delete {place} and grade again")
+          + (", with the time of the upload that they replace"
+             if facts["upload"] else "")
+          + f"; to undo that, delete {place} and grade again")
     return entry
 
 
@@ -84,13 +82,13 @@ def applied(found: Sequence[Entry], inputs: Inputs) -> List[Entry]:
     """A download's entries, with the given files that still count."""
     by_student = {entry.student: entry for entry in found}
     for path in sorted(inputs.results.glob(f"{GIVEN}/*/{_RECORD}")):
-        record = store.read_json(path)
-        entry = _load(path.parent, record)
+        facts = store.read_json(path)
+        entry = _entry(path.parent, facts)
         upload = by_student.get(entry.student)
         if upload is None and (upload := _first_upload(entry, found, inputs)):
             del by_student[upload.student]
             by_student[entry.student] = upload.as_of(entry.student)
-        elif not upload or unpack.fingerprint(upload) == record["replaces"]:
+        elif not upload or unpack.fingerprint(upload) == facts["upload"]:
             by_student[entry.student] = entry
     return list(by_student.values())
 
@@ -111,8 +109,9 @@ def _row_of(name: str, inputs: Inputs, labs: Sequence[str]) -> Graded:
     return next(upload for upload in own if upload.student == home)
 
 
-def _entry(student: str, facts: Mapping[str, Any], top: pathlib.Path) -> Entry:
+def _entry(place: pathlib.Path, facts: Mapping[str, Any]) -> Entry:
     """The entry that `facts` describe, without its other attempts."""
+    student, top = place.name, place.absolute() / _FILES
     people: Dict[str, Mapping[str, Any]] = {student: facts,
                                             **facts.get("partner_ids", {})}
     said = tuple(Said(name, own.get("id", ""), name=own.get("name", ""),
@@ -120,18 +119,11 @@ def _entry(student: str, facts: Mapping[str, Any], top: pathlib.Path) -> Entry:
                       labels=tuple(own.get("labels", ())))
                  for name, own in people.items())
     name = next(iter(facts.get("paths", ())), student)
-    return Entry(student, (top.absolute() / name,), facts.get("id", ""),
+    return Entry(student, (top / name,), facts.get("id", ""),
                  facts.get("late", False),
                  "" if facts.get("absent") else facts.get("when", ""),
                  tuple(people)[1:], said, version=facts.get("version", 0),
                  serial=facts.get("serial", 0), is_given=True)
-
-
-def _load(place: pathlib.Path, record: Mapping[str, str]) -> Entry:
-    """The results may have moved since the entry was stored."""
-    entry = entry_json.loads(record["entry"])
-    return dataclasses.replace(
-        entry, paths=(place.absolute() / _FILES / entry.paths[0].name,))
 
 
 def _first_upload(entry: Entry, found: Sequence[Entry], inputs: Inputs

@@ -1,8 +1,8 @@
 """Grades many submissions side by side.
 
-Work without a result gets a process, `grader/grade-class --one`. Equal work
-waits for that one, and copies its result. We hold the other end of the process's
-standard input: if we die, however suddenly, it ends too, and so do its nodes.
+Work without a result gets a process, and equal work waits for its result. The
+process reads its job from standard input, and we keep that pipe open: if we
+die, however suddenly, it ends too, and so do its nodes.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ import asyncio
 import fcntl
 import os
 import pathlib
+import pickle
 import signal
 import sys
-import tempfile
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Dict, Iterator, List, Optional, Sequence
@@ -23,12 +23,11 @@ from conclave.common import surroundings
 
 from ..common.progress import Progress
 from ..common.trouble import Trouble
-from ..intake import entry_json
 from ..intake.entries import Entry
 from ..results import store
 from . import grading
-from .cache import Options
-from .one import GRADED, KEPT, REFUSED, TROUBLE, Bench, NeedsGrader, _up_to_date, grade_one
+from .one import (GRADED, KEPT, REFUSED, TROUBLE, Bench, NeedsGrader, Outcome, _up_to_date,
+                  grade_one)
 
 COMMAND = grading.ROOT / "grader" / "grade-class"
 _TICK_S = 1.0
@@ -36,7 +35,7 @@ _TICK_S = 1.0
 
 @dataclass(frozen=True)
 class Job:
-    """One call of --one."""
+    """One submission to grade."""
 
     entry: Entry
     again: bool = False
@@ -74,17 +73,19 @@ def claim(results: pathlib.Path, part: str = "") -> Iterator[None]:
         yield
 
 
+def do_job() -> Outcome:
+    """What the process of one job does."""
+    bench, entry = pickle.load(sys.stdin.buffer)
+    grading.hold_leash()
+    return grade_one(bench, entry)
+
+
 class Crew:
     """Runs jobs, so many at a time."""
 
-    def __init__(self, results: pathlib.Path, options: Options, jobs: int,
-                 words: Sequence[str], progress: Progress, bench: Optional[Bench] = None):
-        """With a bench, work that has a result needs no process."""
+    def __init__(self, bench: Bench, jobs: int, progress: Progress):
         self._bench = bench
-        self._results = results
-        self._options = options
         self._jobs = jobs
-        self._words = list(words)     # more for each --one
         self._progress = progress
         self._ended: List[Ended] = []
         self._turns: Dict[str, asyncio.Lock] = {}  # by work
@@ -142,7 +143,7 @@ class Crew:
 
     def _reuse(self, job: Job) -> Ended:
         """Raises NeedsGrader."""
-        if self._bench is None or self._bench.fresh:
+        if self._bench.fresh:
             raise NeedsGrader("")
         bench = replace(self._bench, again=job.again, runs_grader=False)
         outcome = _up_to_date(bench, job.entry)
@@ -157,20 +158,13 @@ class Crew:
         return self._told(job, 0, f"{outcome.how} {outcome.line()}")
 
     async def _start(self, job: Job) -> Ended:
-        with tempfile.NamedTemporaryFile("w", prefix="cv-entry-") as file:
-            file.write(entry_json.dumps(job.entry))
-            file.flush()
-            return await self._call(job, [*map(str, job.entry.paths), "--stored-entry", file.name])
-
-    async def _call(self, job: Job, words: Sequence[str]) -> Ended:
         process = await asyncio.create_subprocess_exec(
-            sys.executable, "-B", str(COMMAND), "--one", *words, "--out",
-            str(self._results), "--on-leash",
-            *self._options.words(), *self._words, *["--again"] * job.again,
+            sys.executable, "-B", str(COMMAND), "--on-leash", "--out", str(self._bench.results),
             stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.STDOUT, start_new_session=True)
         try:
-            assert process.stdout is not None
+            assert process.stdin is not None and process.stdout is not None
+            process.stdin.write(pickle.dumps((replace(self._bench, again=job.again), job.entry)))
             said = await process.stdout.read()
             await process.wait()
         except asyncio.CancelledError:
@@ -181,7 +175,7 @@ class Crew:
                           said.decode(errors="replace").strip())
 
     def _told(self, job: Job, status: Optional[int], said: str) -> Ended:
-        """What --one said: how it went, and a line."""
+        """What a job said: how it went, and a line."""
         last = said.split("\n")[-1] if said else ""
         how, _, line = last.partition(" ")
         if how not in (GRADED, KEPT, REFUSED, TROUBLE):

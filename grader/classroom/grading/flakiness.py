@@ -61,17 +61,13 @@ def compare_loads(results: pathlib.Path, options: Options, entry: Entry,
         raise Trouble(f"{entry.paths[0]} does not exist")
     entry = dataclasses.replace(
         entry, paths=tuple(path.absolute() for path in entry.paths))
-    words = ["--fresh"]
-    if grader is not None:
-        words += ["--grader", str(grader)]
     with crew.claim(results):
         one.sweep(results)
-        bench = one.prepare(results, options, grader)
-        words += ["--level", bench.sandbox]
+        bench = one.prepare(results, options, grader, fresh=True)
         progress = Progress(copies + 2, copies)
 
         def grade(names: List[str]) -> None:
-            team = crew.Crew(results, options, len(names), words, progress)
+            team = crew.Crew(bench, len(names), progress)
             for ended in team.run([crew.Job(dataclasses.replace(
                     entry, student=name)) for name in names]):
                 if ended.how == one.TROUBLE:

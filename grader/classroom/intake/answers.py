@@ -35,15 +35,6 @@ def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
          kit: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
     """The answers to the labs that are graded, by lab directory, and notes.
     Call this before content.gather(), which moves directories."""
-    found, notes = find_or_blank(folder, stages, labs, kit)
-    return {stage: text for stage, text in found.items()
-            if not is_blank(text, stage, kit)}, notes
-
-
-def find_or_blank(folder: pathlib.Path, stages: Sequence[str],
-                  labs: Sequence[str],
-                  kit: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
-    """The same, with a blank file if a lab has no other."""
     paths = sorted(path for path in folder.rglob("*")
                    if _NAMES.fullmatch(path.name) and path.is_file())
     if not paths:

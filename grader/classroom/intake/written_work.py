@@ -64,8 +64,7 @@ class WrittenWork(NamedTuple):
 def unpack(entry: Entry, folder: pathlib.Path, wanted: Wanted) -> WrittenWork:
     """Fills a new directory, as unpack.unpack() does. Raises Refused."""
     unpacked = _unpacked(entry, folder)
-    texts, notes = answers.find_or_blank(folder, wanted.stages, wanted.labs,
-                                         wanted.kit)
+    texts, notes = answers.find(folder, wanted.stages, wanted.labs, wanted.kit)
     work = WrittenWork({}, notes, unpacked.findings, [])
     for stage, text in texts.items():
         if not answers.is_blank(text, stage, wanted.kit):

@@ -138,11 +138,9 @@ class Grading(WithDeadlines):
                 (f"--published-seeds {seeds}",
                  f"--official --published-seeds {seeds}")):
             args = f"--lab 2.a --limit-minutes 9 {given}".split()
-            for _ in "parent", "child":
-                options = cli.parser().parse_args(["class", *args])
-                chosen = cli.grade_options(
-                    options, cli._with_deadlines(options, plan))
-                args = chosen.words()
+            options = cli.parser().parse_args(["class", *args])
+            chosen = cli.grade_options(
+                options, cli._with_deadlines(options, plan))
             self.assertEqual(chosen.limit_minutes, 9)
             for text in "--deadline election.a ", f"{wanted} ":
                 self.assertIn(text, " ".join(grading.words(chosen)))

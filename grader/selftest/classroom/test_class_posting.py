@@ -215,7 +215,9 @@ class Manual(Class):
         with mock.patch("conclave.course.kit.originals", return_value={}):
             found, (note,) = answers.find(top, STAGES, ("rpc", "election"),
                                           kit)
-        self.assertEqual(found, {"1-rpc": "Because ü\n".encode()})
+        self.assertEqual(found["1-rpc"], "Because ü\n".encode())
+        self.assertTrue(
+            answers.is_blank(found["2-election"], "2-election", kit))
         self.assertIn("backup/1-rpc/answers.md was ignored", note)
 
     def test_answers_are_collected_with_a_table_that_can_be_imported(self):

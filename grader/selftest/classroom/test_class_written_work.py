@@ -12,7 +12,7 @@ import zipfile
 from unittest import mock
 
 from classroom.grading import one
-from classroom.intake import entry_json, clones
+from classroom.intake import clones
 from classroom.reports import copies, similarity
 from classroom.results import store
 from class_results import OWN_CODE
@@ -429,9 +429,6 @@ class Unchanged(Uploads):
 
         def grade_all(_options, _chosen, found, bench):
             for entry in found:
-                self.assertEqual(
-                    entry_json.loads(entry_json.dumps(entry)).facts(),
-                    entry.facts())
                 if not one._up_to_date(bench, entry):
                     names.append(entry.student)
                     one.grade_one(bench, entry)
