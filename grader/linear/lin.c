@@ -9,71 +9,11 @@
  */
 #include "lin.h"
 
-#include <ctype.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "../net/alloc.h"
 #include "lin_history.h"
-
-#define SHOWN_BYTES 40 /* of a word in an explanation */
-
-/* ---- text -----------------------------------------------------------------*/
-
-void why_word(FILE *text, const char *bytes, size_t len)
-{
-    size_t shown = len > SHOWN_BYTES ? SHOWN_BYTES : len;
-    bool is_plain = len > 0;
-
-    for (size_t i = 0; i < shown; i++)
-        is_plain = is_plain && isgraph((unsigned char)bytes[i]) &&
-                   bytes[i] != '"' && bytes[i] != '\\';
-    if (is_plain && shown == len) {
-        fprintf(text, "%.*s", (int)len, bytes);
-        return;
-    }
-    fprintf(text, "\"");
-    for (size_t i = 0; i < shown; i++) {
-        unsigned char c = (unsigned char)bytes[i];
-
-        if (c == '"' || c == '\\')
-            fprintf(text, "\\%c", c);
-        else if (isprint(c))
-            fprintf(text, "%c", c);
-        else
-            fprintf(text, "\\x%02x", c);
-    }
-    fprintf(text, shown < len ? "...\" (%zu bytes)" : "\"", len);
-}
-
-static char *tell(const struct lin_call *call)
-{
-    char *told = NULL;
-    size_t len;
-    FILE *text = alloc_text(&told, &len);
-
-    for (size_t i = 0; i < call->request_count; i++) {
-        const struct lin_word *word = &call->request[i];
-        fprintf(text, i == 0 ? "" : " ");
-        why_word(text, word->bytes, word->len_bytes);
-    }
-    if (call->return_us == LIN_NEVER)
-        fprintf(text, " (no reply)");
-    for (size_t i = 0; call->return_us != LIN_NEVER && i < call->answer_count;
-         i++) {
-        const struct lin_word *word = &call->answer[i];
-        fprintf(text, i == 0 ? " => " : " ");
-        if (word->kind == LIN_NIL)
-            fprintf(text, "nil");
-        else if (word->kind == LIN_ERROR)
-            fprintf(text, "-%.*s", (int)word->len_bytes, word->bytes);
-        else
-            why_word(text, word->bytes, word->len_bytes);
-    }
-    fclose(text);
-    return told;
-}
 
 /* ---- the history ----------------------------------------------------------*/
 
@@ -92,16 +32,22 @@ void lin_free(struct lin *lin)
         return;
     for (uint32_t i = 0; i < lin->op_count; i++) {
         free(lin->ops[i].steps);
-        free(lin->ops[i].text);
+        free(lin->ops[i].request);
+        free(lin->ops[i].reply);
     }
     values_free(&lin->values);
     values_free(&lin->keys);
     free(lin->groups);
     free(lin->slots);
     free(lin->ops);
-    free(lin->culprits);
-    free(lin->explanation);
+    free(lin->violation.culprits);
+    free(lin->violation.state);
     free(lin);
+}
+
+void lin_hide_padding(struct lin *lin, char padding)
+{
+    lin->padding = padding;
 }
 
 uint32_t lin_key(struct lin *lin, const struct lin_word *word)
@@ -157,7 +103,9 @@ int lin_add(struct lin *lin, const struct lin_call *call)
         return status == WORDS_NOTHING ? 0 : status;
     }
     ALLOC_GROW(lin->ops, lin->op_count + 1, lin->op_room);
-    op.text = tell(call);
+    op.request = text_of_words(lin, call->request, call->request_count);
+    if (op.return_us != LIN_NEVER)
+        op.reply = text_of_words(lin, call->answer, call->answer_count);
     lin->ops[lin->op_count++] = op;
     lin->added++;
     return 0;
@@ -218,7 +166,6 @@ static enum lin_verdict check_group(struct lin *lin,
         .items = items,
         .count = count,
         .steps_max = steps_max,
-        .looks_ahead = true,
     };
     struct search_result result;
 
@@ -227,9 +174,9 @@ static enum lin_verdict check_group(struct lin *lin,
         items[i] = (struct search_item){op, op->call_us, op->return_us};
     }
     lin_search(lin, &task, &result);
-    free(result.order);
     if (result.verdict == LIN_BAD)
-        explain_bad(lin, &task);
+        blame_find(lin, &task, &result);
+    free(result.order);
     free(items);
     return result.verdict;
 }
@@ -238,10 +185,8 @@ enum lin_verdict lin_check(struct lin *lin, uint64_t steps_max)
 {
     struct member *members = alloc_new(lin->op_count * sizeof(*members) + 1);
     enum lin_verdict verdict = LIN_GOOD;
-    size_t len;
     uint32_t end;
 
-    lin->why = alloc_text(&lin->explanation, &len);
     for (uint32_t i = 0; i < lin->key_room; i++)
         lin->slots[i] = UINT32_MAX;
     for (uint32_t i = 0; i < lin->op_count; i++)
@@ -258,24 +203,13 @@ enum lin_verdict lin_check(struct lin *lin, uint64_t steps_max)
         if (found != LIN_GOOD)
             verdict = found;
     }
-    if (verdict == LIN_UNKNOWN)
-        fprintf(lin->why,
-                "unknown: the search reached its limit after %llu steps\n",
-                (unsigned long long)steps_max);
-    fclose(lin->why);
     free(members);
     return verdict;
 }
 
-const char *lin_explanation(const struct lin *lin)
+const struct lin_violation *lin_violation(const struct lin *lin)
 {
-    return lin->explanation;
-}
-
-size_t lin_culprits(const struct lin *lin, const uint32_t **operations)
-{
-    *operations = lin->culprits;
-    return lin->culprit_count;
+    return &lin->violation;
 }
 
 uint32_t lin_count(const struct lin *lin)

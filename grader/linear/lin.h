@@ -9,7 +9,7 @@
  *     struct lin *lin = lin_new();
  *     lin_add(lin, &call);                     // in any order, as many as wished
  *     if (lin_check(lin, LIN_STEPS) == LIN_BAD)
- *         fputs(lin_explanation(lin), stdout);
+ *         lin_print(lin, stdout);
  *     lin_free(lin);
  *
  * An operation without an answer may take effect at any moment after its call,
@@ -25,6 +25,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #define LIN_NEVER     UINT64_MAX /* the time of an answer that did not come */
 #define LIN_STEPS     20000000   /* a bound for lin_check: some seconds */
@@ -64,10 +65,35 @@ struct lin_call {
     size_t answer_count;            /* words in it */
 };
 
+/* An operation that takes part in a violation. */
+struct lin_culprit {
+    uint32_t number;     /* from 0, in the order in which they were added */
+    int client;          /* as in its lin_call */
+    uint64_t call_us;    /* the same */
+    uint64_t return_us;  /* LIN_NEVER: it had no reply before the wrong one */
+    const char *request; /* for people: SET x 4 */
+    const char *reply;   /* the same: OK; "" if it had none */
+};
+
+/* Why a history is not linearizable. */
+struct lin_violation {
+    /* The last one has the first reply that no order explains. The others are in
+     * an order in which they can have taken effect. */
+    struct lin_culprit *culprits;
+    uint32_t count;      /* of them */
+    struct lin_word key; /* about which that reply is wrong */
+    char *state;         /* for people: the key's value there; NULL: unknown */
+    uint32_t total;      /* operations on that key and those connected to it */
+    uint32_t key_count;  /* of those keys */
+};
+
 struct lin;
 
 struct lin *lin_new(void);
 void lin_free(struct lin *lin);
+
+/* Texts will leave out this byte where it pads a value. Only before lin_add. */
+void lin_hide_padding(struct lin *lin, char padding);
 
 /* Adds an operation: 0 or LIN_E_*. Only before lin_check. */
 int lin_add(struct lin *lin, const struct lin_call *call);
@@ -75,12 +101,12 @@ int lin_add(struct lin *lin, const struct lin_call *call);
 /* The verdict, found in at most that many steps for each group of keys. */
 enum lin_verdict lin_check(struct lin *lin, uint64_t steps_max);
 
-/* After LIN_BAD or LIN_UNKNOWN: why, in lines. Lives as long as `lin`. */
-const char *lin_explanation(const struct lin *lin);
+/* After LIN_BAD: why. It lives as long as `lin`. */
+const struct lin_violation *lin_violation(const struct lin *lin);
 
-/* After LIN_BAD: the operations, numbered from 0 as they were added, that
- * cannot be explained together; returns how many. For drawing them. */
-size_t lin_culprits(const struct lin *lin, const uint32_t **operations);
+/* These print it: in lines for people, or as JSON without a line break. */
+void lin_print(const struct lin *lin, FILE *text);
+void lin_print_json(const struct lin *lin, FILE *out);
 
 /* How many operations have been added. None of them is no reason to pass. */
 uint32_t lin_count(const struct lin *lin);

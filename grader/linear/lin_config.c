@@ -162,6 +162,9 @@ void config_init(struct config *config, const struct search_task *task)
                               .slot_count = task->slot_count,
                               .count = count};
     config->states = alloc_new(task->slot_count * sizeof(*config->states) + 1);
+    if (task->states != NULL)
+        memcpy(config->states, task->states,
+               task->slot_count * sizeof(*config->states));
     config->is_growing = alloc_new(task->slot_count * sizeof(bool) + 1);
     config->ops = alloc_new(count * sizeof(*config->ops) + 1);
     config->trail = alloc_new(count * sizeof(*config->trail) + 1);

@@ -5,31 +5,32 @@
 #ifndef CONCLAVE_LIN_HISTORY_H
 #define CONCLAVE_LIN_HISTORY_H
 
-#include <stdio.h>
-
 #include "lin_search.h"
 
 struct lin {
-    struct values values;   /* strings stored */
-    struct values keys;     /* names of keys, numbered from 1 */
-    uint32_t *groups;       /* by key: a key of the same group (union-find) */
-    uint32_t *slots;        /* by key: its place in its group's state */
-    uint32_t key_room;      /* keys that fit in the two */
-    struct lin_op *ops;     /* the operations that say something */
-    uint32_t op_count;      /* of them */
-    uint32_t op_room;       /* that fit */
-    uint32_t added;         /* operations added, with those that say nothing */
-    uint64_t bytes;         /* in all their words */
-    uint64_t steps;         /* made by searches */
-    uint64_t remembered;    /* configurations, by searches */
-    uint32_t *culprits;     /* operations that cannot be explained together */
-    uint32_t culprit_count; /* operations in `culprits` */
-    FILE *why;              /* the explanation, while lin_check makes it */
-    char *explanation;      /* NULL before lin_check */
+    struct values values; /* strings stored */
+    struct values keys;   /* names of keys, numbered from 1 */
+    uint32_t *groups;     /* by key: a key of the same group (union-find) */
+    uint32_t *slots;      /* by key: its place in its group's state */
+    uint32_t key_room;    /* keys that fit in the two */
+    struct lin_op *ops;   /* the operations that say something */
+    uint32_t op_count;    /* of them */
+    uint32_t op_room;     /* that fit */
+    uint32_t added;       /* operations added, with those that say nothing */
+    uint64_t bytes;       /* in all their words */
+    uint64_t steps;       /* made by searches */
+    uint64_t remembered;  /* configurations, by searches */
+    char padding;         /* see lin_hide_padding; or NUL */
+    struct lin_violation violation; /* after LIN_BAD */
 };
 
-/* Prints a word as people and lin_read.c read it. */
-void why_word(FILE *text, const char *bytes, size_t len);
+/* Words for people. The caller frees the text. */
+char *text_of_words(const struct lin *lin, const struct lin_word *words,
+                    size_t count);
+
+/* The same for a key's state, with the details that a step's reply depends on. */
+char *text_of_state(const struct lin *lin, const struct step *step,
+                    const struct key_state *state);
 
 /* The number of a key that a request names. */
 uint32_t lin_key(struct lin *lin, const struct lin_word *word);
@@ -46,7 +47,8 @@ int words_read(struct lin *lin, const struct lin_call *call, struct lin_op *op);
 void lin_search(struct lin *lin, const struct search_task *task,
                 struct search_result *result);
 
-/* Says why what the task holds is not linearizable; fills in the culprits. */
-void explain_bad(struct lin *lin, const struct search_task *task);
+/* Fills in lin->violation. `verdict` is the search that found no order. */
+void blame_find(struct lin *lin, const struct search_task *task,
+                const struct search_result *verdict);
 
 #endif

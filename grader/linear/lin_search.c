@@ -130,10 +130,8 @@ static void begin(struct search *search, const struct search_task *task)
     search->result.order = alloc_new(task->count * sizeof(uint32_t) + 1);
     search->points = alloc_new(search->room * sizeof(*search->points));
     config_init(&search->config, task);
-    if (task->looks_ahead) {
-        ahead_init(&search->config);
-        needs_init(&search->config);
-    }
+    ahead_init(&search->config);
+    needs_init(&search->config);
     choices_init(&search->choices, task->count);
     visits_init(&search->visits);
     enter(search, 0, (struct last){.optional = NOBODY});

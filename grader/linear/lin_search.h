@@ -24,7 +24,8 @@ struct lin_op {
     struct step *steps;  /* in order */
     uint32_t step_count; /* at least 1 */
     uint32_t number;     /* its place in the history, as added */
-    char *text;          /* for people: SET x 4 => OK */
+    char *request;       /* for people: SET x 4 */
+    char *reply;         /* the same: OK; NULL if there is none */
 };
 
 /* Whether it is known to have written nothing. */
@@ -46,15 +47,13 @@ struct search_item {
 
 /* What to search, and how. */
 struct search_task {
-    struct values *values;     /* of the history */
-    const uint32_t *slots;     /* by key: its place in the state */
-    uint32_t slot_count;       /* places, all used by the items */
-    struct search_item *items; /* to put in order */
-    uint32_t count;            /* of them */
-    uint64_t steps_max;        /* when to give up */
-    bool looks_ahead;          /* use rules 5 and 6: faster, but the longest
-                                  order found may end before the
-                                  contradiction */
+    struct values *values;          /* of the history */
+    const uint32_t *slots;          /* by key: its place in the state */
+    uint32_t slot_count;            /* places, all used by the items */
+    const struct key_state *states; /* by slot, at first; NULL: absent */
+    struct search_item *items;      /* to put in order */
+    uint32_t count;                 /* of them */
+    uint64_t steps_max;             /* when to give up */
 };
 
 /* What the search found. */

@@ -2,12 +2,14 @@
  * check.c - the command line of the linearizability checker.
  *
  *     check [--format conclave|porcupine-kv|jepsen-register] [--effort]
- *           [--steps N] FILE...
+ *           [--steps N] [--json] FILE...
  *
  * Prints the verdict, before it the file's name if there are several, and
  * after `not linearizable` or `unknown` why. Exits with 0 if all files are
  * linearizable, 1 if one is not, else 2 if one is unknown; 3: wrong usage, or a
  * file that cannot be read.
+ *
+ * With --json, it prints one object per file instead; see docs/checking.md.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -27,6 +29,7 @@ struct options {
     enum lin_format format; /* of the files */
     uint64_t steps_max;     /* for each group of keys */
     int with_effort;        /* say what it cost */
+    int as_json;            /* print for programs */
     int with_names;         /* there are several files */
 };
 
@@ -34,7 +37,7 @@ static int usage(void)
 {
     fprintf(stderr,
             "usage: check [--format conclave|porcupine-kv|jepsen-register] "
-            "[--steps N] [--effort] FILE...\n");
+            "[--steps N] [--effort] [--json] FILE...\n");
     return EXIT_USAGE;
 }
 
@@ -61,11 +64,39 @@ static char *slurp(const char *path, size_t *len)
     return text;
 }
 
+static void print_text(const struct options *options, const char *path,
+                       const struct lin *lin, enum lin_verdict verdict)
+{
+    uint64_t steps, remembered;
+
+    if (options->with_names)
+        printf("%s: ", path);
+    puts(verdicts[verdict]);
+    if (verdict == LIN_BAD)
+        lin_print(lin, stdout);
+    if (verdict == LIN_UNKNOWN)
+        printf("unknown: the search reached its limit after %llu steps\n",
+               (unsigned long long)options->steps_max);
+    lin_effort(lin, &steps, &remembered);
+    if (options->with_effort)
+        printf("%llu steps, %llu configurations\n", (unsigned long long)steps,
+               (unsigned long long)remembered);
+}
+
+static void print_json(const struct lin *lin, enum lin_verdict verdict)
+{
+    printf("{\"verdict\": \"%s\"", verdicts[verdict]);
+    if (verdict == LIN_BAD) {
+        printf(", \"violation\": ");
+        lin_print_json(lin, stdout);
+    }
+    puts("}");
+}
+
 static int check_file(const struct options *options, const char *path)
 {
     struct lin *lin = lin_new();
     uint64_t line = 0;
-    uint64_t steps, remembered;
     size_t len;
     char *text = slurp(path, &len);
     int status = EXIT_USAGE;
@@ -76,6 +107,10 @@ static int check_file(const struct options *options, const char *path)
         goto out;
     }
     error = lin_read(lin, options->format, text, len, &line);
+    if (error == LIN_E_ANSWER && options->as_json) {
+        printf("{\"impossible_reply_line\": %llu}\n", (unsigned long long)line);
+        goto out;
+    }
     if (error != 0) {
         fprintf(stderr, "check: %s:%llu: %s\n", path, (unsigned long long)line,
                 lin_error(error));
@@ -86,13 +121,10 @@ static int check_file(const struct options *options, const char *path)
         goto out;
     }
     status = (int)lin_check(lin, options->steps_max);
-    if (options->with_names)
-        printf("%s: ", path);
-    printf("%s\n%s", verdicts[status], lin_explanation(lin));
-    lin_effort(lin, &steps, &remembered);
-    if (options->with_effort)
-        printf("%llu steps, %llu configurations\n", (unsigned long long)steps,
-               (unsigned long long)remembered);
+    if (options->as_json)
+        print_json(lin, (enum lin_verdict)status);
+    else
+        print_text(options, path, lin, (enum lin_verdict)status);
 out:
     lin_free(lin);
     free(text);
@@ -124,6 +156,8 @@ int main(int argc, char **argv)
     for (; at < argc && argv[at][0] == '-' && argv[at][1] != '\0'; at++) {
         if (strcmp(argv[at], "--effort") == 0)
             options.with_effort = 1;
+        else if (strcmp(argv[at], "--json") == 0)
+            options.as_json = 1;
         else if (strcmp(argv[at], "--steps") == 0 && at + 1 < argc)
             options.steps_max = strtoull(argv[++at], NULL, 10);
         else if (strcmp(argv[at], "--format") == 0 && at + 1 < argc &&

@@ -3,6 +3,7 @@ verdicts: those of docs/examples/histories, each of which gives the reason in
 its first lines, and those that were recorded from real systems, where they are
 at hand beside the project. How fast it is, it says but does not judge."""
 
+import json
 import os
 import pathlib
 import random
@@ -121,6 +122,99 @@ class Words(unittest.TestCase):
     def test_unknown_is_never_a_pass(self):
         status, printed = check_text("1 100 200 SET x 1 => OK\n", "--steps", 0)
         self.assertEqual((status, printed.splitlines()[0]), (2, "unknown"))
+
+
+def stale_history(rng, count, write, keys="k"):
+    """Eight clients of a correct store, but one late read returns an old value. Returns
+    the lines, the number of that read, and its key."""
+    clocks, plan = [0] * 8, []
+    for _ in range(count):
+        client = clocks.index(min(clocks))
+        call = clocks[client] + rng.randint(1, 20)
+        effect = call + rng.randint(1, 300)
+        clocks[client] = effect + rng.randint(1, 300)
+        plan.append((effect, f"{client} {call} {clocks[client]}"))
+    lines, values, stale = [], {key: ["nil"] for key in keys}, None
+    age = rng.choice([15, 25, count // 20])
+    for number, (_, start) in enumerate(sorted(plan)):
+        key = rng.choice(keys)
+        old = values[key][-1]
+        if rng.random() < 0.5:
+            request, new, reply = write(key, old, number)
+            values[key].append(new)
+            lines.append(f"{start} {request} => {reply}")
+        elif stale is None and number > 0.9 * count:
+            stale = number, key
+            lines.append(f"{start} GET {key} => {values[key][-age]}")
+        else:
+            read = rng.sample(keys, min(2, len(keys)))
+            lines.append(f"{start} MGET {' '.join(read)} => "
+                         + " ".join(values[one][-1] for one in read))
+    return lines, *stale
+
+
+def _set(key, old, number):
+    return f"SET {key} v{number}", f"v{number}", "OK"
+
+
+def _swap(key, old, number):
+    return f"CASV {key} {old} v{number}", f"v{number}", "OK"
+
+
+def _increment(key, old, number):
+    total = str(int(old.replace("nil", "0")) + 1 + number % 9)
+    return f"INCRBY {key} {1 + number % 9}", total, total
+
+
+def _append(key, old, number):
+    new = f"{old.replace('nil', '')}{number},"
+    return f"APPEND {key} {number},", new, len(new)
+
+
+class Blame(unittest.TestCase):
+    def violation(self, lines):
+        status, printed = check_text("\n".join(lines), "--json")
+        self.assertEqual(status, 1, printed)
+        return json.loads(printed)["violation"]
+
+    def test_a_long_history_blames_the_stale_read_and_few_others(self):
+        rng = random.Random(1)
+        for write in _set, _swap, _increment, _append:
+            for keys in "k", "abc":
+                lines, stale, key = stale_history(rng, 1000, write, keys)
+                with self.subTest(write.__name__, keys=keys):
+                    found = self.violation(lines)
+                    numbers = [one["number"] for one in found["operations"]]
+                    self.assertEqual((numbers[-1], found["key"]), (stale, key))
+                    self.assertLessEqual(len(numbers), 10)
+                    if write is _set:  # The others depend on all writes before them.
+                        self.violation([lines[number] for number in numbers])
+                    if write is not _append:  # Its values are shortened.
+                        lines[stale] = f"{lines[stale].partition('=>')[0]}=> {found['state']}"
+                        self.assertEqual(check_text("\n".join(lines))[0], 0)
+
+    def test_an_order_that_shows_only_much_later_is_not_blamed(self):
+        """Either write of x can be the last, until a read decides it."""
+        noise = [f"3 {at} {at + 5} SET y {at} => OK" for at in range(1000, 5000, 10)]
+        for value in "12":
+            found = self.violation([
+                "1 10 20 MSET x 1 y 0 => OK", "2 10 20 SET x 2 => OK", *noise,
+                f"1 6000 6010 GET x => {value}", "1 6020 6030 GET y => 1000",
+                "1 6040 6050 GET y => 4990"])
+            self.assertEqual((found["operations"][-1]["request"], found["state"]),
+                             ("GET y", "4990"))
+
+    def test_blaming_takes_at_most_twice_the_steps_of_the_verdict(self):
+        lines, _, _ = stale_history(random.Random(2), 20_000, _set)
+        text = "\n".join(lines)
+        steps = int(check_text(text, "--effort")[1].splitlines()[-1].split()[0])
+        self.assertEqual(check_text(text, "--steps", steps // 3)[0], 2)
+        self.assertLessEqual(len(self.violation(lines)["operations"]), 10)
+
+    def test_a_torn_write_is_shown_with_the_read_that_saw_it(self):
+        found = self.violation(["1 100 400 MSET x 1 y 1 => OK", "2 200 300 MGET x y => 1 nil"])
+        self.assertEqual([one["request"] for one in found["operations"]],
+                         ["MSET x 1 y 1", "MGET x y"])
 
 
 def history(seed, mix, values, ops=10_000, clients=50, keys=10, lost=0.05):

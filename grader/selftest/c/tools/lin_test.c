@@ -188,7 +188,7 @@ static bool judge(const struct trial *trial, uint64_t steps,
     }
     *verdict = lin_check(lin, steps);
     makes_sense = makes_sense &&
-                  (lin_explanation(lin)[0] != '\0') == (*verdict != LIN_GOOD);
+                  (lin_violation(lin)->count > 0) == (*verdict == LIN_BAD);
     lin_free(lin);
     return makes_sense;
 }
