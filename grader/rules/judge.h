@@ -36,11 +36,20 @@
  * memory. */
 #define JUDGE_MAX_MESSAGES 500000
 
+/* The beginning of what a node has sent to a client. */
+struct client_reply {
+    uint64_t client; /* the connection's number, from 1 */
+    size_t len;
+    uint8_t bytes[128];
+};
+
 /* A rule that was broken. */
 struct violation {
-    int node;                          /* the id of the node that broke it */
-    const char *rule;                  /* its name in rule.c */
-    uint64_t entry;                    /* the index that it is about, or 0 */
+    int node;         /* the id of the node that broke it */
+    const char *rule; /* its name in rule.c */
+    uint64_t entry;   /* the index that it is about, or 0 */
+    struct client_reply
+        reply; /* that violates it; its client is 0 if none does */
     char expected[VIOLATION_MAX_TEXT]; /* a sentence */
     char observed[VIOLATION_MAX_TEXT]; /* a sentence */
 };
@@ -129,7 +138,8 @@ void judge_came(struct judge *judge, struct said *said, uint64_t now_us);
 /* The node answers a client from its state alone, as only a leader may. The
  * question came at a time when so many frames had been sent in the world. */
 void judge_answered(struct judge *judge, int id, uint64_t now_us,
-                    uint64_t frames_before, uint64_t asked_us);
+                    uint64_t frames_before, uint64_t asked_us,
+                    const struct client_reply *reply);
 
 /* What a node's state machine does. */
 enum machine_act {

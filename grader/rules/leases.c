@@ -25,7 +25,8 @@ static bool stands(const struct judge *judge, uint64_t since_us,
  * sent after the question; or before it, and promises still stand that were
  * given then. Where it calls followers with a sequence, nobody can say so. */
 void judge_answered(struct judge *judge, int id, uint64_t now_us,
-                    uint64_t frames_before, uint64_t asked_us)
+                    uint64_t frames_before, uint64_t asked_us,
+                    const struct client_reply *reply)
 {
     const struct node *node = &judge->nodes[judge_place(judge, id)];
     int need = judge_quorum(judge);
@@ -43,15 +44,20 @@ void judge_answered(struct judge *judge, int id, uint64_t now_us,
     if (node->led_term == 0 || node->led_term < node->term ||
         node->has_sequences || count >= need)
         return; /* who does not lead may say something old */
+    int known = judge->reported_count;
+
     broken(judge, node, judge->has_leases ? "leased" : "confirmed",
            frames_before,
-           "node %d, the leader of term %llu, answers a read only after %d of "
+           "node %d, which was elected in term %llu, answers a read only after "
+           "%d of "
            "%d nodes (itself included) have replied to a request sent after "
-           "the read arrived%s | the leader answered when only %d of the nodes "
+           "the read arrived%s | it answered when only %d of the nodes "
            "counted toward that majority",
            id, U(node->led_term), need, judge->count,
            judge->has_leases ? ", or are still bound by a lease promise" : "",
            count);
+    if (judge->reported_count > known)
+        judge->reported[known].violation.reply = *reply;
 }
 
 /* Whether a promise may stand, however slow the clock: those of tests are ten

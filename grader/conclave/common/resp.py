@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 from typing import Any, List, Optional, Union
 
 MAX_LINE_BYTES = 1 << 16
@@ -10,6 +11,8 @@ MAX_BULK_BYTES = 64 << 20
 MAX_DEPTH = 8              # arrays within arrays
 MAX_ITEMS = 1 << 20        # of a reply, those of inner arrays included
 _CHUNK_BYTES = 1 << 16
+
+_numbers = itertools.count(1)  # of connections
 
 Word = Union[str, bytes, int]
 
@@ -119,7 +122,8 @@ class Connection:
     """One client connection to a node, straight to its client port."""
 
     def __init__(self, reader: asyncio.StreamReader,
-                 writer: asyncio.StreamWriter):
+                 writer: asyncio.StreamWriter, number: Optional[int] = None):
+        self.number = next(_numbers) if number is None else number
         self.reader = reader
         self.writer = writer
 

@@ -54,8 +54,8 @@ class Pages(Protocol):
     def write_timeline(self, scene: Scene, result: TestResult) -> None:
         """Notes the page's name in the result."""
 
-    def update_hint(self, result: TestResult) -> None:
-        """Gives a page the hint that the diagnosis has chosen since."""
+    def update_report(self, result: TestResult) -> None:
+        """Gives a page what the diagnosis has found since it was written."""
 
     def write_plot(self, result: TestResult,
                    measurement: Measurement) -> pathlib.Path:

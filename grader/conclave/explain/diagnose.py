@@ -55,7 +55,6 @@ def by_replays(grade: Grade, build: Build, check: Check,
     `changed` gives the functions that the student has edited lately."""
     grade = with_copied_failures(grade)
     failed = _failed(grade)
-    first_hints = list(map(hints.shown, failed))
     checks = MemoryChecks(Sources(build.builder.sources), live)
     explained: List[Bug] = []
     try:
@@ -71,8 +70,8 @@ def by_replays(grade: Grade, build: Build, check: Check,
             suspects.add(grade, build.builder, build.trials, changed)
     except KeyboardInterrupt:
         checks.notices.append("The diagnosis was interrupted.")
-    for test, hint in zip(failed, first_hints):
-        _update_page(build, test, hint)
+    for test in failed:
+        _update_page(build, test)
     return _with_warnings(grade, build, checks, explained)
 
 
@@ -93,10 +92,10 @@ def _failed(grade: Grade) -> List[TestResult]:
             and (did_fail(test) or test in reported)]
 
 
-def _update_page(build: Build, test: TestResult, old_hint: str) -> None:
-    if test.page and build.order.pages and hints.shown(test) != old_hint:
+def _update_page(build: Build, test: TestResult) -> None:
+    if test.page and build.order.pages:
         with contextlib.suppress(OSError):
-            build.order.pages.update_hint(test)
+            build.order.pages.update_report(test)
 
 
 def _check_memory(lab: LabResult, build: Build, checks: MemoryChecks,

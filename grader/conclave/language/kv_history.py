@@ -16,16 +16,17 @@ with equal times for overlapping.
 from __future__ import annotations
 
 import asyncio
+import json
 import pathlib
-import re
 import subprocess
-from dataclasses import dataclass
-from typing import Any, List, Optional, Sequence, Tuple
+from dataclasses import dataclass, replace
+from typing import Any, Dict, List, Optional, Sequence, Tuple
 
+from ..common.contradiction import Blamed, Contradiction
 from ..common.failure import Failure, GraderError
 from ..common.resp import RespError, Word
 from ..processes import reaper
-from .client import describe_reply
+from .client import describe_reply, last_answered
 
 # Answers that say that nothing was done.
 NOT_DONE = ("MOVED", "CLUSTERDOWN", "BUSY", "TOOLARGE", "NOSESSION",
@@ -37,11 +38,6 @@ _COUNTS = ("EXISTS", "DEL", "INCRBY", "APPEND")   # answered by a number
 _RULE = ("linearizability: each operation appears to take effect at one instant "
          "between its call and its reply (Raft paper, section 8)")
 _CPU_LIMIT_S = 60
-# An operation in the checker's explanation: its client, and when it was asked.
-_SUSPECT = re.compile(r"  client \d+ +(\d+\.\d+) s ")
-_ANSWERED = re.compile(r"The history is linearizable until .*, which returned at "
-                       r"(\d+\.\d+) s")
-_NEVER_GIVEN = re.compile(r":(\d+): this request cannot have this reply")
 # How the bytes are written that do not stand for themselves between quotes.
 _ESCAPES = {byte: f"\\x{byte:02x}" for byte in range(256)
             if not 32 <= byte < 127}
@@ -58,6 +54,7 @@ class Operation:
     return_us: int = -1         # -1: it was not answered
     reply: Any = None
     refused: bool = False       # it was not done, the node said
+    attempt: int = 0            # the number of the command that got the reply
 
 
 class History:
@@ -74,13 +71,13 @@ class History:
         return made
 
     def done(self, one: Operation, reply: Any) -> None:
-        """It has its answer, error or not."""
+        """It has its answer, error or not: the last one that this task has read."""
         word = kind_of(reply)
         if word in NOT_DONE:
             one.refused = True
         elif word not in UNKNOWN:
             one.return_us = self._note_us()
-            one.reply = reply
+            one.reply, one.attempt = reply, last_answered.get()
 
     def _note_us(self) -> int:
         """The time of a note: now, but later than the one before."""
@@ -88,11 +85,13 @@ class History:
         self._noted_us = max(now_us, self._noted_us + 1)
         return self._noted_us
 
+    def _checked(self) -> List[Operation]:
+        return [one for one in self.operations if not one.refused
+                and (one.return_us >= 0 or str(one.request[0]) not in READS)]
+
     def lines(self) -> List[str]:
         """The file for the checker."""
-        kept = [one for one in self.operations if not one.refused
-                and (one.return_us >= 0 or str(one.request[0]) not in READS)]
-        return [_line(one) for one in kept]
+        return [_line(one) for one in self._checked()]
 
     def save(self, path: pathlib.Path) -> None:
         """Writes the history in the checker's own format (`grade --history`)."""
@@ -102,67 +101,62 @@ class History:
             lines = []
         path.write_text("".join(f"{line}\n" for line in lines))
 
-    def judge(self, checker: Optional[pathlib.Path]) -> List[str]:
-        """Asks the checker: [], or its reasons why no store explains it. A
-        Failure if an answer is one that no store ever gives."""
+    def judge(self, checker: Optional[pathlib.Path], late_us: int = 0
+              ) -> Optional[Contradiction]:
+        """Asks the checker why no store explains it; None if one does. The result's times
+        are `late_us` later. A Failure if an answer is one that no store ever gives."""
         lines = self.lines()
         if not lines:
-            return []
+            return None
         if checker is None:
             raise GraderError("the linearizability checker was not built")
-        status, said = _ask(checker, lines)
-        if status == 0:
-            return []
-        if status == 1:
-            return said[1:] or ["no sequential order explains the history"]
-        strange = _NEVER_GIVEN.search(" ".join(said))
-        if strange:
+        answer = _ask(checker, lines)
+        if "impossible_reply_line" in answer:
             raise Failure("each command returns a reply that is possible for "
                           "that command",
-                          lines[int(strange[1]) - 1].split(" ", 3)[3],
+                          lines[answer["impossible_reply_line"] - 1].split(" ", 3)[3],
                           hint="Versions must be positive, and a count for "
                                "one key must be 0 or 1. Check whether the "
                                "node sent a reply that belongs to a "
                                "different command.")
-        raise GraderError("the linearizability checker gave no verdict: "
-                          + " ".join(said))
+        if answer["verdict"] == "linearizable":
+            return None
+        if "violation" not in answer:
+            raise GraderError(f"the linearizability checker gave no verdict: {answer['verdict']}")
+        checked, blamed = self._checked(), []
+        for one in answer["violation"]["operations"]:
+            blamed.append(Blamed(
+                one["request"], one["reply"], one["call_us"] + late_us,
+                one["return_us"] + late_us if "return_us" in one else None,
+                checked[one["number"]].attempt))
+        return replace(Contradiction.from_checker(answer["violation"]), operations=tuple(blamed))
 
 
-def _ask(checker: pathlib.Path, lines: Sequence[str]) -> Tuple[int, List[str]]:
-    """The checker's exit status, and what it says of a history."""
+def _ask(checker: pathlib.Path, lines: Sequence[str]) -> Dict[str, Any]:
+    """What the checker says of a history."""
     try:
         with subprocess.Popen(
-                [str(checker), "/dev/stdin"], stdin=subprocess.PIPE,
+                [str(checker), "--json", "/dev/stdin"], stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as ran:
             reaper.limit_cpu(ran.pid, _CPU_LIMIT_S)
             said, _ = ran.communicate("\n".join([*lines, ""]).encode())
     except OSError as error:
         raise GraderError(f"cannot run the linearizability checker: {error}") from error
-    return ran.returncode, said.decode(errors="replace").strip().splitlines()
+    try:
+        return dict(json.loads(said))
+    except ValueError:
+        raise GraderError("the linearizability checker gave no verdict: "
+                          + said.decode(errors="replace").strip()) from None
 
 
-def failure_of(reasons: Sequence[str]) -> Failure:
+def failure_of(contradiction: Contradiction) -> Failure:
     """What a test ends with when no store explains its history."""
-    last = [line for line in reasons if line.startswith(("The history is "
-                                                         "linearizable ", "After that, "))]
-    return Failure("the replies could have come from a single store that executes "
-                   "one operation at a time",
-                   "no order of the operations explains the replies; the "
-                   "last steps show why. "
-                   + " ".join(last), rule=_RULE)
-
-
-def called_ms(reason: str) -> Optional[float]:
-    """When the operation that a line of the explanation is about was called;
-    None: it is about none."""
-    found = _SUSPECT.match(reason)
-    return float(found.group(1)) * 1000 if found else None
-
-
-def answered_ms(reasons: Sequence[str]) -> Optional[float]:
-    """When the first answer came that no store explains."""
-    found = [one for one in map(_ANSWERED.match, reasons) if one]
-    return float(found[0].group(1)) * 1000 if found else None
+    failure = Failure("the replies could have come from a single store that executes "
+                      "one operation at a time", contradiction.sentence(), rule=_RULE,
+                      violates="one-store")
+    failure.contradiction, failure.attempt = contradiction, contradiction.wrong.attempt
+    failure.until_ms = (contradiction.wrong.return_us or 0) / 1000
+    return failure
 
 
 def kind_of(reply: Any) -> str:

@@ -36,12 +36,12 @@ def _lines(parts: Sequence[Part], count: int, width: int) -> List[Line]:
                 if part.rank < count for row in _wrapped(part.text, width, 2)]
     is_prose = label == "suspects" or \
         layout.field_of(label).keep is layout.Keep.WHOLE
-    if label == "state":
+    if label in ("state", "replies"):
         table = list(map(printable, parts[0].text.split("\n")))
         spare, is_prose = width - max(map(len, table)), False
         if 0 <= spare < LABEL_WIDTH:  # Wrapping would mix its columns.
             indent = " " * min(spare, _HANGING)
-            return [Line("  state"), *(Line(indent + row) for row in table)]
+            return [Line(f"  {label}"), *(Line(indent + row) for row in table)]
     lines: List[Line] = []
     has_gap = False
     for part in parts:

@@ -20,6 +20,7 @@ _REFUSALS = ("MOVED", "CLUSTERDOWN", "TRYAGAIN", "BUSY")
 _MAX_PIPELINED = 40
 _ARRAY = re.compile(rb"\*(\d{1,9})\r\n")
 _INLINE = re.compile(rb"(?:[A-Z][\w .-]{0,80}\r\n){2,8}")
+_LENGTH = re.compile(rb"[*$]\d+")
 _BULK = re.compile(rb"\$(\d{1,9})\r\n")
 
 
@@ -35,6 +36,7 @@ class Command:
     ended_us: Optional[int] = None  # None: there was no reply
     reply: str = ""
     error: str = ""                 # the first word of an error reply
+    attempt: int = 0                # identifies it
 
     @cached_property
     def keys(self) -> Words:
@@ -99,6 +101,18 @@ def pipelined(data: bytes) -> List[Words]:
         words, at = _command_at(data, at)
         found.append(words)
     return found if at == len(data) else []
+
+
+def reply_text(data: bytes) -> str:
+    """A reply in RESP, whose end may have been cut off, for people."""
+    words = []
+    for line in data.removesuffix(b"\r\n").split(b"\r\n"):
+        if line in (b"$-1", b"_"):
+            words.append("nil")
+        elif not _LENGTH.fullmatch(line):
+            is_bare = data[:1] in (b"+", b":")
+            words.append(short(line[1:] if is_bare else line, 60))
+    return f"[{', '.join(words)}]" if data[:1] == b"*" else " ".join(words)
 
 
 def short(data: bytes, most: int = 24) -> str:

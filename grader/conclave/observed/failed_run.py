@@ -87,8 +87,12 @@ class FailedRun:
     entry: int = 0                        # the index that its violation names
     proof: Collection[int] = ()           # frame numbers
     subject: Tuple[str, int] = ("", 0)    # as the check named it
-    is_about_reply: bool = False          # the wrong reply came at end_us
+    wrong: Optional[Command] = None       # whose reply violates the rule
     lost: Optional[LostEntries] = None   # in a restart
+
+    @property
+    def is_about_reply(self) -> bool:
+        return self.wrong is not None
 
     @cached_property
     def calls(self) -> List[Call]:

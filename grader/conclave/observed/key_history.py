@@ -25,11 +25,9 @@ def failed_command(run: FailedRun) -> Optional[Command]:
     a running node has not answered. If several clients were active, the test
     may have checked any of their replies.
     """
+    if run.wrong is not None:
+        return run.wrong
     answered = [one for one in run.commands if one.ended_us is not None]
-    if run.is_about_reply:
-        served = [one for one in answered if one.keys and not one.error]
-        served.sort(key=lambda one: abs(one.time_us - run.end_us))
-        return served[0] if served else None
     last = max(reversed(answered), key=lambda one: one.time_us, default=None)
     if last and run.culprit in (None, last.node) and \
             run.end_us - last.time_us <= _JUST_NOW_US:
@@ -45,7 +43,11 @@ def failed_command(run: FailedRun) -> Optional[Command]:
 def subject_of(words: Sequence[Word]) -> Tuple[str, int]:
     """The `subject` of a check of an earlier command's reply. Without it, a
     report shows the keys of the last command."""
-    keys = dict.fromkeys(keys_of(words_of(encode_command(*words))))
+    keys = keys_of(words_of(encode_command(*words)))
+    return subject_of_keys(dict.fromkeys(keys))
+
+
+def subject_of_keys(keys: Iterable[bytes]) -> Tuple[str, int]:
     return " ".join([_KEYS, *(key.hex() for key in keys)]), 0
 
 

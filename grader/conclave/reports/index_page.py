@@ -22,15 +22,28 @@ def write_index(folder: pathlib.Path, grade: Grade) -> None:
     about = (f"{grade.submission}, seed {grade.seed}, {grade.seconds:.1f} s, "
              f"sandbox: {grade.sandbox}")
     pages = {test.page for test in grade.all_tests()}
-    replace_file(folder / "index.html", index(grade.as_json(), about, pages))
+    replace_file(folder / "index.html",
+                 index(grade.as_json(), about, pages, _checks(grade)))
 
 
-def index(grade: Json, about: str, pages: Container[str]) -> str:
-    """The page of a grade as JSON. Tests link to those in `pages`."""
+def _checks(grade: Grade) -> str:
+    """A step's check is in no result, but may be the explained failure."""
+    checks = [lab.counted.failed_check for lab in grade.labs]
+    items = "".join(f'<li><a href="{escape(check.page)}">{escape(check.name)}'
+                    f"</a>: {escape(check.title)}"
+                    for check in checks if check and check.page)
+    return ("<section><h2>Failed checks of steps (no points)</h2>"
+            f"<ul>{items}</ul></section>\n" if items else "")
+
+
+def index(grade: Json, about: str, pages: Container[str],
+          first: str = "") -> str:
+    """The page of a grade as JSON, after the HTML `first`. Tests link to
+    those in `pages`."""
     return document(
         causes.total(grade, grade["score"], grade["max_score"]),
         f"{about}. The name of a failed test links to its timeline.",
-        _causes(grade, pages) + _adjustments(grade)
+        first + _causes(grade, pages) + _adjustments(grade)
         + "".join(_lab(lab, pages) for lab in grade["labs"]))
 
 

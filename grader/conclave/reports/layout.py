@@ -52,6 +52,7 @@ FIELDS = {
     "rule": Field(Keep.WHOLE, {3: 1}),
     "expected": _VERDICT,
     "actual": _VERDICT,
+    "replies": Field(Keep.WHOLE, {1: 1}),
     "fault": Field(Keep.WHOLE, {2: 1}),
     "measured": _VERDICT,
     "cause": _CAUSE,

@@ -24,9 +24,9 @@ class PageDirectory:
         from . import timeline
         timeline.write_page(self.directory, scene, result)
 
-    def update_hint(self, result: TestResult) -> None:
+    def update_report(self, result: TestResult) -> None:
         from . import timeline
-        timeline.update_hint(self.directory, result)
+        timeline.update_report(self.directory, result)
 
     def write_plot(self, result: TestResult,
                    measurement: Measurement) -> pathlib.Path:

@@ -80,24 +80,23 @@ def violations(player: Player) -> List[Violation]:
         return []
     calls = _calls(player.clients.requests, list(profile.demo.reads))
 
-    def holds_until(last: Request) -> bool:
-        history = History()
-        for client, (words, attempts) in enumerate(calls, 1):
-            replies = [one for one in _answered(attempts)
-                       if one.answered_at <= last.answered_at]
-            if any(one.value != replies[0].value for one in replies):
-                return False
-            operation = Operation(client, words, attempts[0].sent_at)
-            if replies:
-                operation.return_us = replies[0].answered_at
-                operation.reply = replies[0].value
-            history.operations.append(operation)
-        return not history.judge(player.c.kv.checker)
-
-    answered = _answered([one for _, attempts in calls for one in attempts])
-    if not answered or holds_until(answered[-1]):
+    history, wrong_replies = History(), []
+    for client, (words, attempts) in enumerate(calls, 1):
+        operation = Operation(client, words, attempts[0].sent_at)
+        replies = _answered(attempts)
+        if replies:
+            operation.return_us = replies[0].answered_at
+            operation.reply, operation.attempt = replies[0].value, client
+        history.operations.append(operation)
+        wrong_replies += [one for one in replies
+                          if one.value != replies[0].value]
+    contradiction = history.judge(player.c.kv.checker)
+    if contradiction is not None:
+        _, attempts = calls[contradiction.wrong.attempt - 1]
+        wrong_replies.append(_answered(attempts)[0])
+    if not wrong_replies:
         return []
-    wrong = next(one for one in answered if not holds_until(one))
+    wrong = _answered(wrong_replies)[0]
     return [Violation(
         0, wrong.node, RULE,
         "each command takes effect once, between its request and its reply",

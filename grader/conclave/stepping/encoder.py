@@ -116,6 +116,7 @@ class Encoder:
             "before": [], "after": []}
         trail, text = Trail(self._program), b""
         states, period = [], "before"
+        answers = []
         for record in self._detailed.records(step.number):
             kind = record[0]
             if kind in trail.handlers:
@@ -134,6 +135,9 @@ class Encoder:
                                text.decode(errors="replace")))
             else:
                 _add_event(row, record, text)
+                if kind == b"a" and text.startswith(b"answer\0"):
+                    visit = trail.visit or trail.last_return
+                    answers.append((record[4], visit))
             text = b""
         trail.finish()
         self._visits[step.number] = trail.visit_of_probe
@@ -142,6 +146,8 @@ class Encoder:
         self._named.update(one.previous for one in trail.turns)
         row.update(
             turns=trail.turns,
+            answers=[[connection, visit.position if visit else -1]
+                     for connection, visit in answers],
             store_reads=self._store.reads((step.node, step.copy), step.number,
                                           trail.called_functions()),
             calls=[[one.function.number,
@@ -180,6 +186,7 @@ def _add_event(row: Dict[str, Any], record: Record, text: bytes) -> None:
     what, _, data = text.partition(b"\0")
     if kind == b"s":
         row["sent"].append(a)
+        row["acts"].append(a)
     elif kind == b"c" and a:
         row["frames"].append(a)
     elif kind == b"c":

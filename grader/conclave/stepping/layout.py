@@ -20,6 +20,7 @@ _SPANS = {"buf", "bytes", "wire_in"}
 TEXT, ENTRIES = "text", "entries"  # what a span holds
 NON_NULL = "non-NULL"  # an address differs from run to run
 FRESH = b"\xa5"  # this and the next are from grader/sim/world/memory.h
+MAY_BE_FRESH = " (or uninitialized)"  # follows a small number with those bytes
 _FILLS = {FRESH: "uninitialized", b"\xdd": "freed"}
 _QUALIFIERS = (dwarf.TYPEDEF, dwarf.CONST, dwarf.VOLATILE, dwarf.RESTRICT,
                dwarf.ATOMIC)
@@ -54,7 +55,7 @@ class Scalar(NamedTuple):
             return fill
         # A small number may have the same bytes by chance.
         return (self._number(raw)
-                + (" (or uninitialized)" if fill == _FILLS[FRESH] else ""))
+                + (MAY_BE_FRESH if fill == _FILLS[FRESH] else ""))
 
     def _number(self, raw: int) -> str:
         bits = self.bits or 8 * self.size
@@ -71,9 +72,10 @@ class Scalar(NamedTuple):
         if kind.encoding == _BOOLEAN and value < 2:
             return "true" if value else "false"
         if self.is_real and self.size in (4, 8):
-            code, digits = ("<f", ".9g") if self.size == 4 else ("<d", ".16g")
-            return format(struct.unpack(
-                code, value.to_bytes(self.size, "little"))[0], digits)
+            data = value.to_bytes(self.size, "little")
+            if self.size == 4:
+                return format(struct.unpack("<f", data)[0], ".9g")
+            return repr(struct.unpack("<d", data)[0]).removesuffix(".0")
         if kind.encoding in (_SIGNED, _CHAR):
             return str(value - (value >> bits - 1 << bits))
         return "UINT64_MAX" if value == (1 << 64) - 1 else str(value)

@@ -111,7 +111,6 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
     build = MemcheckBuild(builder, recipe, trial.proxy)
     node = build.make_covered(stages, "steps")
     program = Program(node, builder.root, _sources(builder, recipe, stages))
-    leads = [*test.diagnosis, *test.suspects, *test.disk]
     lines = opening.named_lines([*test.suspects, *test.diagnosis, *test.disk],
                                 [one.path for one in program.sources])
     wrong, until_ms = page["wrong"], order.record_until_ms
@@ -123,10 +122,12 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
         cause=(evidence.vote_us, evidence.wrong_voter)
         if evidence.vote_us else None,
         until_us=None if until_ms is None else round(until_ms * 1000),
-        linked=[(time_us, node) for time_us, node, _ in page["history"]]))
+        linked=[(time_us, node) for time_us, node, _ in page["history"]],
+        replies=[steps.Reply(bar["replied_us"] or 0, bar["node"],
+                             bar["connection"])
+                 for bar in (page["contradiction"] or {}).get("bars", ())]))
     return {**data, "command": test.replay + "".join(
                 f" --record-lab {name}" for name in order.record_labs),
-            "leads": leads,
             "openings": opening.choose(data, lines,
                                        "is_pinned" in (wrong or {})),
             "other_labs": [name_of(folder.name) for folder in recipe.copies

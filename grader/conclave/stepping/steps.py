@@ -12,7 +12,7 @@ import bisect
 import json
 import pathlib
 from dataclasses import dataclass
-from typing import Any, Dict, Optional, Sequence, Tuple
+from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from ..worlds.replay import Reason, Replay
 from . import recording, window
@@ -21,10 +21,19 @@ from .program import Program
 from .recording import RETURNED, NotRecorded, Recording, Step
 
 MAX_BYTES = 700_000  # of JSON; the rest of 1 MB is for the timeline
+_REPLY_STEPS = 3     # of a node, between sending a reply and its arrival
 _DIFFERS = ("the run with probes had another trace hash than the graded run; "
             "look for uninitialized memory or a dependence on addresses")
 
 Event = Tuple[int, Optional[int]]  # a time, and a node if one is known
+
+
+class Reply(NamedTuple):
+    """When a client got one."""
+
+    time_us: int
+    node: Optional[int]
+    connection: int
 
 
 @dataclass(frozen=True)
@@ -40,6 +49,7 @@ class Request:
     cause: Optional[Event] = None   # where to open even if one was
     until_us: Optional[int] = None  # where to open in any case
     linked: Sequence[Event] = ()
+    replies: Sequence[Reply] = ()  # that are blamed; the last is wrong
     lines: Sequence[Tuple[int, int]] = ()  # that the report names
 
 
@@ -56,6 +66,8 @@ def record(request: Request) -> Dict[str, Any]:
         raise NotRecorded("no node had started by that time")
     last = max(focus, bisect.bisect_right(times, request.end_us))
     links = [_step_at(upcalls, one) for one in request.linked]
+    senders = [number for reply in reversed(request.replies)
+               for number in _possible_senders(upcalls, reply)]
 
     def run(details: Dict[int, int], mark: int, end: int,
             asks_raft: bool) -> Recording:
@@ -74,18 +86,42 @@ def record(request: Request) -> Dict[str, Any]:
                       if one.copy and one.time_us == times[focus - 1]]
         for share in 1, 0.5, 0.2, 0.05:
             choice = window.choose(survey, request.program, focus,
-                                   named + links[::-1], share)
+                                   senders + named + links[::-1], share)
             end = max(choice.details)
             detailed = run(choice.details, choice.first - 1, end, asks_raft)
             if not detailed.repeats(graded, end):
                 break
             data = Encoder(request.program, survey, detailed).data(choice)
             if len(json.dumps(data, separators=(",", ":"))) <= MAX_BYTES:
-                return {**data, "open": focus, "why": why, "links": links}
+                replies = [_reply_line(data["steps"], reply)
+                           for reply in request.replies]
+                if replies and replies[-1] and why != "asked":
+                    focus, why = replies[-1][0], "reply"
+                return {**data, "open": focus, "why": why, "links": links,
+                        "replies": replies}
         else:
             raise NotRecorded(
                 "the source files and their values exceed the page's 1 MB")
     raise NotRecorded(_DIFFERS)
+
+
+def _possible_senders(upcalls: Sequence[Step], reply: Reply) -> List[int]:
+    numbers = [one.number for one in upcalls
+               if one.node == reply.node and one.time_us <= reply.time_us]
+    return numbers[::-1][:_REPLY_STEPS]
+
+
+def _reply_line(steps: Sequence[Dict[str, Any]],
+                reply: Reply) -> Optional[Tuple[int, int]]:
+    """The step that sent a reply, and the position of its line; None if that
+    is not recorded."""
+    own = [one for one in steps if one["node"] == reply.node
+           and one["time"] <= reply.time_us and not one.get("copy")]
+    for step in reversed(own[-_REPLY_STEPS:]):
+        for connection, position in reversed(step.get("answers", ())):
+            if connection == reply.connection:
+                return step["n"], position
+    return None
 
 
 def _nearest_step(survey: Recording, probes: Sequence[int]) -> int:

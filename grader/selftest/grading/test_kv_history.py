@@ -15,8 +15,9 @@ CHECK = ROOT / (os.environ.get("BUILD") or "build") / "release" / "check"
 from conclave.common.failure import Failure, GraderError
 from conclave.common.resp import RespError
 from conclave.language.kv_client import Store
-from conclave.language.kv_history import (History, called_ms, failure_of)
-from conclave.language.story import MAX_STEPS, Story
+from conclave.language.client import last_answered
+from conclave.language.kv_history import History
+from conclave.language.story import Story
 
 
 def history(*operations):
@@ -92,9 +93,8 @@ class Judged(unittest.TestCase):
     STALE = (("SET x 1", b"OK"), ("SET x 2", b"OK"), ("GET x", b"1"))
 
     def test_a_history_that_one_store_explains_has_no_reasons(self):
-        self.assertEqual(history(*self.STALE[:2], ("GET x", b"2")).judge(CHECK),
-                         [])
-        self.assertEqual(History().judge(None), [])
+        self.assertIsNone(history(*self.STALE[:2], ("GET x", b"2")).judge(CHECK))
+        self.assertIsNone(History().judge(None))
 
     def test_a_call_after_an_answer_follows_it_though_no_time_has_passed(self):
         async def record(reply):
@@ -106,8 +106,8 @@ class Judged(unittest.TestCase):
             made.done(made.call(2, "GET", "x"), reply)
             return made
 
-        self.assertEqual(asyncio.run(record(b"1")).judge(CHECK), [])
-        self.assertNotEqual(asyncio.run(record(None)).judge(CHECK), [])
+        self.assertIsNone(asyncio.run(record(b"1")).judge(CHECK))
+        self.assertIsNotNone(asyncio.run(record(None)).judge(CHECK))
 
     def test_a_number_that_no_store_gives_is_the_nodes_fault(self):
         for request, reply in (("DEL x", 7), ("EXISTS x", -1),
@@ -121,47 +121,40 @@ class Judged(unittest.TestCase):
         with self.assertRaises(GraderError):
             history(*self.STALE).judge(None)
 
-    def test_the_failure_says_what_fits_nowhere(self):
-        made = history(*self.STALE)
-        reasons = made.judge(CHECK)
-        self.assertIn("client 3's GET x => 1 is impossible, because x is 2",
-                      failure_of(reasons).observed)
-        calls = [called_ms(line) for line in reasons
-                 if called_ms(line) is not None]
-        self.assertEqual([round(one * 1000) for one in calls],
-                         [one.call_us for one in made.operations])
+    def test_the_result_has_the_operations_and_the_right_value(self):
+        made = history(("SET y 9", RespError("BUSY")), *self.STALE)
+        found = made.judge(CHECK)
+        self.assertEqual([(one.call_us, one.return_us) for one in found.operations],
+                         [(one.call_us, one.return_us) for one in made.operations[1:]])
+        self.assertEqual([row.partition(" s ")[2].strip() for row in found.rows()], [
+            "[-]          SET x 1 -> OK", "[-]      SET x 2 -> OK",
+            "[-]  GET x -> 1  <-- wrong: x is 2"])
 
-    def test_the_story_marks_the_operations_however_long_it_is(self):
-        c = types.SimpleNamespace(story=Story(), now_ms=lambda: 5000.0,
-                                  spec=types.SimpleNamespace(hint=""))
-        store = Store(c)
+    def test_the_failure_names_the_command_and_its_time_on_the_clusters_clock(self):
+        store = Store(types.SimpleNamespace(now_ms=lambda: 5000.0))
         store.checker = CHECK
-        for step in range(MAX_STEPS + 1):
-            c.story.add(step, f"step {step}")
 
         async def judge():
             for number, (request, reply) in enumerate(self.STALE):
                 one = store.history.call(number, *request.split())
-                await asyncio.sleep(0.002)
+                last_answered.set(70 + number)
                 store.history.done(one, reply)
             await asyncio.sleep(0.05)
             store.check_history()
 
-        with self.assertRaises(Failure):
+        with self.assertRaises(Failure) as raised:
             asyncio.run(judge())
-        marks = [(at, text) for at, text in c.story.steps
-                 if text.startswith("unexplained:")]
-        self.assertEqual(len(marks), 3)
-        self.assertIn("GET x => 1", marks[-1][1])
-        self.assertTrue(all(at < 5000 - 49 for at, _ in marks))
-        self.assertIn("is impossible", c.story.lines()[-1])
+        failure = raised.exception
+        self.assertEqual([one.attempt for one in failure.contradiction.operations], [70, 71, 72])
+        self.assertEqual(failure.attempt, 72)
+        self.assertLess(failure.until_ms, 5000 - 49)
 
 
 class GivenUp(unittest.TestCase):
     def test_a_checker_that_gives_up_is_no_verdict(self):
         with tempfile.TemporaryDirectory() as folder:
             path = pathlib.Path(folder) / "check"
-            path.write_text("#!/bin/sh\necho unknown; exit 2\n")
+            path.write_text("#!/bin/sh\necho '{\"verdict\": \"unknown\"}'; exit 2\n")
             path.chmod(0o755)
             with self.assertRaisesRegex(GraderError, "no verdict: unknown"):
                 history(("SET x 1", ...), ("GET x", b"1")).judge(path)

@@ -106,6 +106,6 @@ class ShownFailure(Planted):
         pages = self.folder.with_suffix(".pages")
         screen = self.grade("--only=stands", "--world=sim", "--html", pages)
         page = (pages / "election-stands-sim.html").read_text()
-        hint = timeline.data_of(page)["test"]["hint"]
+        hint = dict(timeline.data_of(page)["report"]).get("hint", "")
         self.assertIn(f" hint {hint} ", screen)
         self.assertIn("is freed", hint)

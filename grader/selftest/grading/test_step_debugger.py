@@ -367,7 +367,7 @@ class Openings(InBrowser):
             "new Set([...document.querySelectorAll('#cluster .entry')]"
             ".map((box) => box.style.getPropertyValue('--c'))).size"), 2)
         self.press("3")
-        self.browser.click("#leads .link")
+        self.browser.click("#leads .event .link")
         self.assertEqual(
             self.browser.run("[cursor.step.time, cursor.step.node]"),
             data["history"][0][:2])

@@ -314,13 +314,13 @@ class Drawn(unittest.TestCase):
     def test_zoom_contrast_and_axe(self):
         self.dump(timeline.page(make_scene(40), result()))
         self.assertEqual(access.zoom_faults(self.browser, 1366, 768), [])
-        self.browser.run("document.getElementById('fit').click()")
+        self.browser.run("document.getElementById('all').click()")
         self.assertEqual(access.low_contrast(self.browser, "timeline.paint"), [])
         self.assertEqual(access.axe_violations(self.browser), [])
 
     def test_a_crowded_chart_keeps_its_contrast(self):
         self.dump(timeline.page(make_scene(1500), result()))
-        self.browser.run("document.getElementById('fit').click()")
+        self.browser.run("document.getElementById('all').click()")
         self.assertEqual(access.low_contrast(self.browser, "timeline.paint"), [])
 
     def test_an_arrow_gives_an_entry_its_own_term(self):

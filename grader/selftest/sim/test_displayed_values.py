@@ -106,7 +106,7 @@ def write_page(functions, tools):
                         TestResult("a/b", "", "A", "", "own", 1, 1, "")),
         "debugger": {**data, "open": min(own),
                      "openings": [["event", min(own), 0]],
-                     "leads": [], "other_labs": []}}), encoding="utf-8")
+                     "replies": [], "other_labs": []}}), encoding="utf-8")
     return page
 
 

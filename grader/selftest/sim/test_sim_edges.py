@@ -63,7 +63,7 @@ class Edges(unittest.TestCase):
     def test_readers_do_not_write(self):
         text = self.with_schedule("tell", "0 start *\n0 readers 2 10\n",
                                   "1000000 mend\n")
-        asked = re.findall(r"^Q \d{1,6} \d+ \d (\w+)", text, re.MULTILINE)
+        asked = re.findall(r"^Q \d{1,6} \d+ \d+ \d (\w+)", text, re.M)
         self.assertEqual(set(asked), {"GET", "GETM", "MGET"})
 
     def test_shrinking_drops_a_large_term_that_the_failure_does_not_need(self):

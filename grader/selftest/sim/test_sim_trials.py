@@ -71,7 +71,7 @@ class Trials(unittest.TestCase):
     def test_what_clients_of_a_store_saw_can_be_told(self):
         text = self.run_sim("tell", "store", "seed=3")[1]
         for word in ("SET", "GET", "GETM", "DEL", "APPEND", "INCRBY", "MGET"):
-            self.assertRegex(text, rf"(?m)^Q \d+ \d+ \d {word} ")
+            self.assertRegex(text, rf"(?m)^Q \d+ \d+ \d+ \d {word} ")
         self.assertRegex(text, r"(?m)^Y \d+ \d+ OK$")
 
     def test_clients_may_come_before_a_node_has_read_its_disk(self):
@@ -126,7 +126,7 @@ class Trials(unittest.TestCase):
     def test_a_trial_can_be_told(self):
         status, text = self.run_sim("tell", "log", "seed=3")
         self.assertEqual(status, 0)
-        asked = re.findall(r"^Q \d+ (\d+) \d PROPOSE", text, re.MULTILINE)
+        asked = re.findall(r"^Q \d+ (\d+) \d+ \d PROPOSE", text, re.MULTILINE)
         answered = re.findall(r"^Y \d+ (\d+) \[\d+, \d+\]", text, re.MULTILINE)
         self.assertGreater(len(answered), 3)
         self.assertLessEqual(set(answered), set(asked))

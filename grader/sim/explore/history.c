@@ -14,6 +14,7 @@
 #include "swarm.h"
 
 #define HISTORY_CHANCE  0x68697374 /* its stream of random draws */
+#define PADDING         '.'        /* gives values their lengths */
 #define KEYS            3          /* of a second */
 #define MAX_VALUE       80         /* bytes */
 #define MAX_KEY         12         /* the same, with a NUL */
@@ -35,16 +36,17 @@ struct said {
 };
 
 struct history {
-    struct world *world;           /* whose clock counts */
-    struct rng chance;             /* decides */
-    uint32_t words;                /* that the store knows */
-    struct said *said;             /* by number, minus 1 */
-    uint64_t count;                /* of those */
-    uint64_t last_us;              /* the latest time given to anything */
-    struct lin *lin;               /* those that are over */
-    uint64_t *returns_us;          /* when those were answered */
-    char wrong[6 * TALK_MAX_TEXT]; /* see history_reject; or "" */
-    uint64_t wrong_us;             /* when that was */
+    struct world *world;         /* whose clock counts */
+    struct rng chance;           /* decides */
+    uint32_t words;              /* that the store knows */
+    struct said *said;           /* by number, minus 1 */
+    uint64_t count;              /* of those */
+    uint64_t last_us;            /* the latest time given to anything */
+    struct lin *lin;             /* those that are over */
+    const struct load *load;     /* see history_follow */
+    struct wrong_reply wrong;    /* its `why` is NULL until there is one */
+    char why[6 * TALK_MAX_TEXT]; /* what that points to */
+    char *contradiction;         /* the same; owned */
 };
 
 struct history *history_new(struct world *world, uint64_t seed, uint32_t words)
@@ -54,6 +56,7 @@ struct history *history_new(struct world *world, uint64_t seed, uint32_t words)
     history->world = world;
     history->words = words;
     history->lin = lin_new();
+    lin_hide_padding(history->lin, PADDING);
     rng_init(&history->chance, seed, HISTORY_CHANCE, 0, 0);
     return history;
 }
@@ -63,9 +66,14 @@ void history_free(struct history *history)
     if (history == NULL)
         return;
     lin_free(history->lin);
-    free(history->returns_us);
+    free(history->contradiction);
     free(history->said);
     free(history);
+}
+
+void history_follow(struct history *history, const struct load *load)
+{
+    history->load = load;
 }
 
 uint64_t history_effort(const struct history *history)
@@ -256,7 +264,7 @@ static void print(const void *arg, uint64_t number, char text[TALK_MAX_TEXT])
 
 /* ---- Answers ----------------------------------------------------------- */
 
-bool history_record(struct history *history, int client, uint64_t call_us,
+bool history_record(struct history *history, uint64_t call_us,
                     const char *const words[], size_t count,
                     const struct reply *reply)
 {
@@ -264,7 +272,7 @@ bool history_record(struct history *history, int client, uint64_t call_us,
     struct lin_word request[MAX_WORDS];
     struct lin_word answer[2 * REPLY_WORDS];
     size_t told = 0;
-    uint32_t at = lin_count(history->lin);
+    int client = reply != NULL ? (int)load_heard_attempt(history->load) : 0;
 
     for (size_t i = 0; i < count; i++)
         request[i] = words[i] != NULL
@@ -278,9 +286,6 @@ bool history_record(struct history *history, int client, uint64_t call_us,
             reply->words[i].bytes, reply->words[i].len,
             reply->words[i].type == '_' ? LIN_NIL : LIN_TEXT};
     }
-    history->returns_us = alloc_resize(history->returns_us,
-                                       (at + 1) * sizeof(uint64_t));
-    history->returns_us[at] = return_us;
     return lin_add(history->lin, &(struct lin_call){.client = client,
                                                     .call_us = call_us,
                                                     .return_us = return_us,
@@ -294,11 +299,13 @@ void history_reject(struct history *history, const char *format, ...)
 {
     va_list args;
 
-    if (history->wrong[0] != '\0')
+    if (history->wrong.why != NULL)
         return;
-    history->wrong_us = world_now_us(history->world);
+    history->wrong = (struct wrong_reply){world_now_us(history->world),
+                                          load_heard_attempt(history->load),
+                                          history->why, ""};
     va_start(args, format);
-    vsnprintf(history->wrong, sizeof(history->wrong), format, args);
+    vsnprintf(history->why, sizeof(history->why), format, args);
     va_end(args);
 }
 
@@ -310,8 +317,7 @@ static bool add(struct history *history, uint64_t number,
     const char *words[MAX_WORDS];
     size_t count = words_of(said, others, words);
 
-    return history_record(history, (int)number, said->call_us, words, count,
-                          reply);
+    return history_record(history, said->call_us, words, count, reply);
 }
 
 static bool hear(void *arg, int node, uint64_t number,
@@ -355,29 +361,28 @@ void history_ask_all(char *text, size_t size_bytes)
 
 /* ---- Judgement --------------------------------------------------------- */
 
-/* When the answer came up to which all is well. */
-static uint64_t first_wrong_us(const struct history *history)
+static void take_violation(struct history *history)
 {
-    const uint32_t *culprits;
-    size_t count = lin_culprits(history->lin, &culprits);
-    uint64_t at_us = 0;
+    const struct lin_violation *violation = lin_violation(history->lin);
+    const struct lin_culprit *wrong =
+        &violation->culprits[violation->count - 1];
+    size_t len;
+    FILE *json = alloc_text(&history->contradiction, &len);
 
-    for (size_t i = 0; i < count; i++) {
-        uint64_t return_us = history->returns_us[culprits[i]];
-
-        if (return_us != LIN_NEVER && return_us > at_us)
-            at_us = return_us;
-    }
-    return at_us;
+    lin_print_json(history->lin, json);
+    fclose(json);
+    snprintf(history->why, sizeof(history->why),
+             "no order of the operations explains that %s returned %s",
+             wrong->request, wrong->reply);
+    history->wrong = (struct wrong_reply){wrong->return_us,
+                                          (uint64_t)wrong->client, history->why,
+                                          history->contradiction};
 }
 
-const char *history_judge(struct history *history, uint64_t *at_us)
+const struct wrong_reply *history_judge(struct history *history)
 {
-    const char *why;
-
-    *at_us = history->wrong_us;
-    if (history->wrong[0] != '\0')
-        return history->wrong;
+    if (history->wrong.why != NULL)
+        return &history->wrong;
     for (uint64_t number = 1; number <= history->count; number++) {
         const struct said *said = &history->said[number - 1];
 
@@ -386,7 +391,6 @@ const char *history_judge(struct history *history, uint64_t *at_us)
     }
     if (lin_check(history->lin, STEPS_MAX) != LIN_BAD)
         return NULL;
-    *at_us = first_wrong_us(history);
-    why = lin_explanation(history->lin);
-    return strstr(why, "\nUp to ") != NULL ? strstr(why, "\nUp to ") + 1 : why;
+    take_violation(history);
+    return &history->wrong;
 }

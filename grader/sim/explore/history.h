@@ -9,6 +9,7 @@
 #define CONCLAVE_SIM_HISTORY_H
 
 #include "../world/world.h"
+#include "load.h"
 #include "talk.h"
 
 #define HISTORY_KEYS      36 /* that there may be */
@@ -21,6 +22,9 @@ struct history;
 struct history *history_new(struct world *world, uint64_t seed, uint32_t words);
 void history_free(struct history *history);
 
+/* Names the load whose replies are recorded, and which numbers them. */
+void history_follow(struct history *history, const struct load *load);
+
 /* What its clients say, up to `burst` commands in a packet. */
 struct talk history_talk(struct history *history, uint32_t burst);
 
@@ -32,7 +36,7 @@ uint64_t history_now_us(struct history *history);
 
 /* Adds a command whose reply has just arrived, or (NULL) never will. A NULL word
  * is nil. Returns false if that command never has such a reply. */
-bool history_record(struct history *history, int client, uint64_t call_us,
+bool history_record(struct history *history, uint64_t call_us,
                     const char *const words[], size_t count,
                     const struct reply *reply);
 
@@ -43,8 +47,16 @@ void history_reject(struct history *history, const char *format, ...)
 /* What judging it took: as many upcalls of a world as take as long. */
 uint64_t history_effort(const struct history *history);
 
-/* Why no store explains it all, in sentences that live as long as the history, and
- * at_us: when the first answer came that does not fit. NULL: one does. */
-const char *history_judge(struct history *history, uint64_t *at_us);
+/* The first reply that does not fit. The texts live as long as the history. */
+struct wrong_reply {
+    uint64_t at_us;
+    uint64_t attempt; /* as in load.h */
+    const char *why;  /* a sentence */
+    const char
+        *contradiction; /* lin_print_json, with attempts as clients; or "" */
+};
+
+/* Returns NULL if one store explains all replies. */
+const struct wrong_reply *history_judge(struct history *history);
 
 #endif

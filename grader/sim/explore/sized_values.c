@@ -10,10 +10,9 @@
 #include "sizes.h"
 
 #define VALUES_CHANCE 0x76616c75 /* names the random stream */
-#define SHORT_KEYS    2       /* the first keys; the others get large values */
-#define FIRST_CLIENT  1000000 /* in the history, above those of history.c */
-#define READ_BYTES    4096    /* of large values, per command on average */
-#define FRAMING_BYTES 128     /* more than RESP adds to a key and a value */
+#define SHORT_KEYS    2    /* the first keys; the others get large values */
+#define READ_BYTES    4096 /* of large values, per command on average */
+#define FRAMING_BYTES 128  /* more than RESP adds to a key and a value */
 #define MAX_WORDS     4
 #define SHOWN_BYTES   12 /* of a key or a value */
 
@@ -235,8 +234,8 @@ static bool record(struct sized_values *values, uint64_t number,
         words[0] = "CASV";
         words[2] = NULL;
     }
-    return history_record(values->history, FIRST_CLIENT + (int)number,
-                          command->call_us, words, count, reply);
+    return history_record(values->history, command->call_us, words, count,
+                          reply);
 }
 
 /* The checker takes a CAS's reply as "0", or as "OK" and the new version. */

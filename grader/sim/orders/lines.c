@@ -184,6 +184,11 @@ static void on_violation(void *arg, const struct violation *violation)
     fprintf(lines->out, "%d %s", violation->node, violation->rule);
     if (violation->entry != 0)
         fprintf(lines->out, "@%llu", (unsigned long long)violation->entry);
+    if (violation->reply.client != 0)
+        fprintf(lines->out,
+                "?%llu=", (unsigned long long)violation->reply.client);
+    for (size_t i = 0; i < violation->reply.len; i++)
+        fprintf(lines->out, "%02x", violation->reply.bytes[i]);
     fprintf(lines->out, " %s | ", violation->expected);
     put_text(lines->out, violation->observed);
     /* The test hears of it only later, when the nodes have moved on. */

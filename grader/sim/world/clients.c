@@ -49,7 +49,10 @@ uint64_t world_client(struct world *world, int id, enum client_port port)
 
     ALLOC_GROW(world->clients, world->client_count + 1, world->client_capacity);
     client = &world->clients[world->client_count++];
-    *client = (struct client){.host = host, .port = port, .life = host->life};
+    *client = (struct client){.host = host,
+                              .number = world->client_count,
+                              .port = port,
+                              .life = host->life};
     if (host->is_seat || host->state == HOST_DOWN) {
         client->is_closed = true;
         put(client, world->client_count, 1, EVENT_TEST_END, NULL, 0);

@@ -78,9 +78,14 @@ void questions_answered(struct client *client, const char *data, size_t len)
     bool is_answer = data[0] != '-' &&
                      (len < 7 || memcmp(data, "+QUEUED", 7) != 0);
 
-    if (client->waits == WAITS_FOR_STATE && is_answer)
+    if (client->waits == WAITS_FOR_STATE && is_answer) {
+        struct client_reply reply = {.client = client->number};
+
+        reply.len = len < sizeof(reply.bytes) ? len : sizeof(reply.bytes);
+        memcpy(reply.bytes, data, reply.len);
         judge_answered(host->judge, host->id, host->world->now_us,
-                       client->asked, client->asked_us);
+                       client->asked, client->asked_us, &reply);
+    }
     /* The rest of a long reply must not pass for the reply to a later question. */
     if (client->wants_room || data[len - 1] != '\n')
         client->waits = WAITS_UNCLEARLY;

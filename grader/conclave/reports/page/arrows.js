@@ -145,7 +145,8 @@ function paintLabels(ctx, labels, taken) {
   for (const [x1, y1, x2, y2, frame] of labels) {
     const width = ctx.measureText(frame.brief).width + 6;
     for (const part of [0.5, 0.36, 0.64, 0.24, 0.76]) {
-      const x = x1 + (x2 - x1) * part + 3, y = y1 + (y2 - y1) * part;
+      const middle = x1 + (x2 - x1) * part, y = y1 + (y2 - y1) * part;
+      const x = middle + 3 + width > view.width ? middle - 3 - width : middle + 3;
       if (isOnBar(y)) continue;
       if (x < GUTTER || x + width > view.width) continue;
       if (taken.some((one) => x < one[0] + one[2] && x + width > one[0]

@@ -4,16 +4,20 @@
  */
 "use strict";
 
+function paintWrongTime(ctx) {
+  if (!wrongEvent) return;
+  ctx.fillStyle = colour.bad;
+  ctx.globalAlpha = 0.25;
+  ctx.fillRect(xOf(wrongEvent.time) - 4, AXIS_H - 4, 8, view.height);
+  ctx.globalAlpha = 1;
+}
+
 function paintWrong(ctx) {
   if (!wrongEvent) return;
   const x = xOf(wrongEvent.time);
   if (x < GUTTER - 2) return;
   ctx.fillStyle = ctx.strokeStyle = colour.bad;
   ctx.lineWidth = 2;
-  ctx.beginPath();
-  ctx.moveTo(x, AXIS_H - 4);
-  ctx.lineTo(x, view.height);
-  ctx.stroke();
   for (const id of wrongEvent.nodes) {
     ctx.beginPath();
     ctx.arc(x, barY(PLACE.get(id)) + BAR_H / 2, 13, 0, 7);
@@ -143,6 +147,7 @@ function paintBase(ctx) {
   paintBands(ctx);
   paintSteps(ctx);
   paintSides(ctx);
+  paintWrongTime(ctx); /* below the arrows of that instant */
   paintBars(ctx);
   paintClients(ctx);
   if (hasDisks) paintDisks(ctx);

@@ -78,6 +78,7 @@ function readFrame(row) {
     search: `${from} -> ${to} ${words}`.toLowerCase(),
   };
   event.brief = brief(event);
+  event.search += ` ${event.brief.toLowerCase()} `;
   return event;
 }
 
@@ -91,11 +92,11 @@ function readOthers(data) {
     Object.assign({ what, kind, time, end: time, nodes, text, term: null },
       more));
 
-  for (const [node, began, ended, command, reply] of data.operations || [])
+  for (const [node, began, ended, command, reply, attempt] of data.operations || [])
     add("operation", CLIENT, began, [node],
       `client → ${node}  ${command}` + (ended === null ? " (no answer)"
         : ` = ${reply}`),
-      { end: ended === null ? endUs : ended, ended, command, reply });
+      { end: ended === null ? endUs : ended, ended, command, reply, attempt });
   (data.steps || []).forEach(([time, text], at) =>
     add("step", STEP, time, [], `${at + 1}. ${text}`, { number: at + 1, typed: text }));
   for (const [time, node, does, text] of data.lives || [])

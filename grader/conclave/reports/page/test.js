@@ -199,7 +199,8 @@ function listenToKeys() {
 
 function start(withExtension) {
   extension = withExtension;
-  learn(JSON.parse(document.getElementById("data").textContent));
+  const run = document.getElementById("data").textContent;
+  learn(JSON.parse(run));
   placeBands();
   showFailure();
   readColours();
@@ -219,7 +220,7 @@ function start(withExtension) {
 
   document.getElementById("zoom-in").onclick = () => zoom(0.7);
   document.getElementById("zoom-out").onclick = () => zoom(1 / 0.7);
-  document.getElementById("fit").onclick = fit;
+  document.getElementById("all").onclick = fit;
   document.getElementById("wrong").onclick = goWrong;
   document.getElementById("wrong").hidden = !wrongEvent;
   listenToMouse();
@@ -232,7 +233,11 @@ function start(withExtension) {
     readColours();
     resize();
   });
-  extension?.start();
+  const place = keepPlace(run, () => ({ from: view.from, to: view.to,
+    selected: EVENTS.indexOf(selected), extension: extension?.place() }));
+  if (place) select(EVENTS[place.selected] ?? null, false);
+  extension?.start(place?.extension);
+  if (place) setView(place.from, place.to);
   paintAll();
   revealRow();
   document.documentElement.dataset.ready = String(drawn);

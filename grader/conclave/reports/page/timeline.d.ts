@@ -25,7 +25,11 @@ export interface Extension {
   legend: string[][];
   /** Is called before the chart is measured. */
   layOut(): void;
-  start(): void;
+  /** Starts at a result of `place`, or else at the failure. */
+  start(place: any): void;
+  place(): unknown;
+  /** Goes to the reply of a bar of the contradiction. */
+  showReply(index: number): void;
   paint(ctx: CanvasRenderingContext2D): void;
   onSelect(event: ChartEvent | null): void;
   /** Returns whether it has used the key. */
@@ -33,7 +37,9 @@ export interface Extension {
 }
 
 export const DATA: {
-  test: { observed: string };
+  report: [label: string, text: string][];
+  subject: string;
+  contradiction: { bars: import("./contradiction.js").Bar[] } | null;
   wrong: { node: number | null } | null;
   history: [time: number, node: number | null, text: string][];
   debugger: any; // see debugger/run.js

@@ -3,7 +3,9 @@
  * The included scripts share its scope; timeline.d.ts describes its interface.
  */
 import { guardFocus, hasShortcuts, shortcutSwitch } from "./access.js";
+import { drawContradiction } from "./contradiction.js";
 import { spanAround } from "./focus.js";
+import { keepPlace } from "./place.js";
 
 // @include model.js
 // @include words.js

@@ -109,7 +109,7 @@ static bool live(struct play *play, char **word, int count)
         play->asked_us = play->now_us;
     else if (strcmp(what, "answer") == 0)
         judge_answered(judge, play->asked_node, play->now_us, play->asked_at,
-                       play->asked_us);
+                       play->asked_us, &(struct client_reply){0});
     else if (strcmp(what, "leases") == 0)
         judge_leases(judge);
     else

@@ -24,6 +24,8 @@ function keepInSight(parent, element) {
     parent.scrollTop = element.offsetTop - parent.clientHeight * 0.55;
 }
 
+export const keepCursorInSight = () => keepInSight(source, source.querySelector(".here"));
+
 /** The last visit of a call that wrote something, or else its first.
  * @param {Step} step @param {number} call */
 function mainVisitOf(step, call) {

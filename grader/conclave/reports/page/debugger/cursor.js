@@ -1,6 +1,6 @@
 /* cursor.js - where the debugger is, how it got there, and what it says about that. */
 import { setDisabled } from "../access.js";
-import { KIND, RUN, functionOf, hasKind } from "./run.js";
+import { KIND, RUN, functionOf, hasKind, recordedStep } from "./run.js";
 import { byId } from "./text.js";
 /** @import { Content } from "../timeline.js" */
 /** @import { File, Step } from "./run.js" */
@@ -58,6 +58,17 @@ export function go(step, position) {
 
 /** Shows a line without leaving the step. @param {File} file @param {number} line */
 export const browse = (file, line) => move({ ...cursor, file, line });
+
+/** The cursor as JSON. */
+export const place = () =>
+  ({ step: cursor.step.n, at: cursor.at, file: RUN.files.indexOf(cursor.file), line: cursor.line });
+
+/** @param {ReturnType<typeof place>} earlier */
+export function returnTo(earlier) {
+  if (JSON.stringify(earlier) === JSON.stringify(place())) return;
+  move({ ...earlier, step: recordedStep(earlier.step), file: RUN.files[earlier.file] });
+  answer(ADVICE);
+}
 
 export function undo() {
   const earlier = visited.pop();

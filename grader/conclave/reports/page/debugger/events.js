@@ -7,7 +7,7 @@ import { answer, cursor, go } from "./cursor.js";
 import { goToOpening } from "./opening.js";
 import { whenRan } from "./questions.js";
 import { RUN, STEP_OF, recordedStep, stepAt } from "./run.js";
-import { byId, howToRecord, link, nodeText } from "./text.js";
+import { byId, howToRecord, link, mono, nodeText } from "./text.js";
 /** @import { ChartEvent, Content, Frame } from "../timeline.js" */
 /** @import { File, Step } from "./run.js" */
 
@@ -37,11 +37,11 @@ export function showCause() {
       + (text || "an operation"), `a client sends ${text || "bytes"}`,
     "a client can take more bytes", "a client has finished sending", "a client disconnects",
     "the node is told to stop"][step.cause];
-  const effects = [...step.crashed ? ["crashes"] : [], ...step.acts,
-    ...step.sent.map((number) => {
-      const frame = FRAMES.find((one) => one.n === number);
-      return frame ? make("span", "", "sends ", frameLink(frame, "to")) : `sends frame ${number}`;
-    })];
+  const effects = [...step.acts.map((act) => {
+    if (typeof act === "string") return act;
+    const frame = FRAMES.find((one) => one.n === act);
+    return frame ? make("span", "", "sends ", frameLink(frame, "to")) : `sends frame ${act}`;
+  }), ...step.crashed ? ["crashes"] : []];
   /** @param {Content[]} parts */
   const joined = (parts) => parts.flatMap((part, at) => at ? ["; ", part] : [part]);
   const lines = [make("p", "", make("b", "", `Upcall ${step.n} of ${RUN.count} · `
@@ -85,6 +85,20 @@ export function followSelection(event) {
   timeline.highlight(event);
 }
 
+/** @param {number} index  of a bar of the contradiction */
+export function showReply(index) {
+  const bar = DATA.contradiction?.bars[index], found = RUN.replies[index];
+  if (!bar || bar.replied_us === null) return;
+  if (!found) {
+    answer(`This reply arrived at ${when(bar.replied_us)}.`, ...howToRecord(bar.replied_us));
+    return;
+  }
+  const [number, position] = found;
+  go(recordedStep(number), position < 0 ? undefined : position);
+  answer(position < 0 ? "The kit or another lab replied in this upcall: "
+    : "This is your last line before the reply: ", mono(bar.text));
+}
+
 /* ---- The report ---------------------------------------------------------- */
 
 /** Goes to the last execution of a line up to the opening step.
@@ -109,9 +123,9 @@ export function showLeads() {
   /** @param {string} title @param {HTMLElement[]} rows */
   const section = (title, rows) => rows.length ? [make("h3", "", title), ...rows] : [];
   byId("leads").append(
-    ...section("Lines to look at", RUN.leads.map((text) =>
-      make("p", "", ...withLinks(text)))),
-    ...section("History", DATA.history.map(([time, node, text], at) => make("p", "",
+    ...DATA.report.flatMap(([label, text]) => section(label, text.split("\n").map((line) =>
+      make("p", label === "hint" ? "" : "mono", ...withLinks(line))))),
+    ...section(`History of ${DATA.subject}`, DATA.history.map(([time, node, text], at) => make("p", "event",
       link(when(time), () => goToTime(time, node, "This event", STEP_OF.get(RUN.links[at]))),
       `  ${text}`))),
     byId("why"));

@@ -1,15 +1,17 @@
 /* main.js - starts a test's page with the step debugger. */
-import { DATA, button, make, start, timeline } from "../timeline.js";
-import { showCalls, showSource } from "./code.js";
-import { cursor, go, onMove, undo } from "./cursor.js";
-import { causesOf, followSelection, paintRecordedSteps, showCause, showLeads } from "./events.js";
+import { button, start, timeline } from "../timeline.js";
+import { keepCursorInSight, showCalls, showSource } from "./code.js";
+import { cursor, go, onMove, place, returnTo, undo } from "./cursor.js";
+import { causesOf, followSelection, paintRecordedSteps, showCause, showLeads,
+  showReply } from "./events.js";
+import { offerFunctions } from "./functions.js";
 import { linesOfCall } from "./iterations.js";
 import { LEGEND, stepBy, takeKey } from "./keys.js";
 import { goToOpening } from "./opening.js";
-import { followTurn, whenRan } from "./questions.js";
+import { followTurn } from "./questions.js";
 import { RUN, functionOf, loadRun } from "./run.js";
 import { showPanel, togglePanel } from "./state.js";
-import { byId, inputById } from "./text.js";
+import { byId } from "./text.js";
 
 /* These are the page's globals, for tests and screenshots. */
 export { linesOfCall, RUN, cursor, functionOf, go, timeline };
@@ -49,31 +51,12 @@ function layOut() {
   document.body.prepend(skipTo("source", "the code"), skipTo("variables", "the variables"));
   byId("cluster").hidden = !RUN.steps.some((step) =>
     [...step.before, ...step.after].some(([what]) => what === "raft"));
-  if (DATA.wrong) byId("head").append(make("p", "", DATA.test.observed));
   showLeads();
-  const functions = inputById("functions");
-  functions.append(new Option("Go to function…", ""));
-  for (const file of RUN.files) {
-    const group = make("optgroup", "", ...RUN.functions.flatMap((fn, number) =>
-      fn.file === file ? [new Option(fn.name, String(number))] : []));
-    group.label = file.name;
-    if (group.children.length) functions.append(group);
-  }
-  /* While the list is closed, these keys would choose the first function at once. */
-  functions.onkeydown = (event) => {
-    if (!/^(Arrow.*|\w)$/.test(event.key) || event.ctrlKey || event.metaKey || !functions.showPicker) return;
-    event.preventDefault();
-    functions.showPicker();
-  };
-  functions.onchange = () => {
-    const fn = RUN.functions[parseInt(functions.value, 10)];
-    if (fn) whenRan(fn.file, fn.first, -1, true);
-    functions.value = "";
-    byId("source").focus();
-  };
+  offerFunctions();
 }
 
-function startDebugger() {
+/** @param {ReturnType<typeof place> | undefined} earlier */
+function startDebugger(earlier) {
   byId("step-back").onclick = () => stepBy(-1);
   byId("step-on").onclick = () => stepBy(1);
   byId("turn-back").onclick = () => followTurn(-1);
@@ -82,10 +65,12 @@ function startDebugger() {
   byId("variable-filter").oninput = () => showPanel();
   for (const element of byId("tabs").querySelectorAll("button"))
     element.onclick = () => togglePanel(String(element.dataset.panel));
+  new ResizeObserver(keepCursorInSight).observe(byId("source"));
   onMove(redraw);
   goToOpening();
   if (RUN.why === "waits") showPanel("coroutines");
+  if (earlier) returnTo(earlier);
 }
 
 start({ legend: LEGEND, layOut, start: startDebugger, paint: paintRecordedSteps,
-  onSelect: followSelection, takeKey });
+  onSelect: followSelection, takeKey, place, showReply });

@@ -39,7 +39,7 @@ import { DATA } from "../timeline.js";
  * @property {boolean} [crashed]
  * @property {number[]} frames  that arrived
  * @property {number[]} sent
- * @property {string[]} acts
+ * @property {(string | number)[]} acts  in order; a number is a frame that is sent
  * @property {Turn[]} turns
  * @property {Call[]} calls
  * @property {Visit[]} visits
@@ -62,7 +62,8 @@ import { DATA } from "../timeline.js";
  * @property {string} why  it is that step
  * @property {[reason: string, step: number, position: number][]} openings
  * @property {number[]} links  the step of each event in the history
- * @property {string[]} leads
+ * @property {([step: number, position: number] | null)[]} replies  of each bar of the
+ *   contradiction
  * @property {string[]} other_labs
  * @property {string} command
  */
