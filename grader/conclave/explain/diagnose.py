@@ -40,10 +40,9 @@ def from_sources(grade: Grade, build: Build) -> Grade:
     grade = with_copied_failures(grade)
     sources = Sources(builder.sources)
     for test in _failed(grade):
-        hint = hints.shown(test)
         explain.explain(test, sources)
         hints.withhold(test)
-        _update_page(build, test, hint)
+        _update_page(build, test)
     return replace(grade, compiled=own_warnings.in_output(
         "".join(builder.messages), str(builder._shown(builder.folder))))
 
