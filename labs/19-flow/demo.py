@@ -6,9 +6,9 @@ import math
 from typing import (Any, Dict, List, Mapping, NamedTuple, Optional, Sequence,
                     Tuple)
 
-from conclave.demo.conditions import Condition, State, role, shown_in_tables
+from conclave.demo.conditions import Condition, State, observed_as, role
 from conclave.demo.lab import LabDemo, Requirement, Step, Story
-from conclave.demo.overview import NodeReport, Overview, Panel, Tag
+from conclave.demo.overview import Curve, NodeReport, Overview, Panel, Tag
 
 _COLUMNS = 16  # of a sparkline
 _LEAST_SPAN_S = 20
@@ -78,9 +78,10 @@ def _backlogs(queues: Sequence[_Queue]) -> _Backlogs:
 def _sparklines(columns: Sequence[_Backlogs], span_s: int) -> Panel:
     """The curves, for a terminal."""
     most = max(1, *(count for column in columns for count in column.values()))
-    rows = []
+    rows, highest = [], len(_BLOCKS) - 1
     for curve in sorted({curve for column in columns for curve in column}):
-        line = "".join(_BLOCKS[column[curve] * (len(_BLOCKS) - 1) // most]
+        # Only an empty queue gets the lowest block.
+        line = "".join(_BLOCKS[math.ceil(column[curve] * highest / most)]
                        if curve in column else " " for column in columns)
         rows.append([str(curve[0]), _KINDS[curve[1]].meaning, line,
                      str(columns[-1].get(curve, "?"))])
@@ -141,8 +142,9 @@ class _History:
         columns, span_s = self._columns()
         if not any(columns):
             return Overview([_counts(queues)])
-        curves = {f"{node}: {_KINDS[name].meaning}": count
-                  for (node, name), count in sorted(backlogs.items())}
+        curves = [Curve(f"node {node}, by {_KINDS[name].meaning}",
+                        _KINDS[name].color, count)
+                  for (node, name), count in sorted(backlogs.items())]
         return Overview([_sparklines(columns, span_s), _counts(queues)],
                         tags=tags, curves=("backlog", curves))
 
@@ -151,13 +153,20 @@ def _queues_in(state: State) -> List[_Queue]:
     return _queues({node: one.replies for node, one in state.nodes.items()})
 
 
+def _described(state: State) -> str:
+    return "; ".join(
+        f"node {one.node}'s queue {one.number} has sent {one.sent} and taken "
+        f"{one.taken} items" + (f" ({one.error})" if one.error else "")
+        for one in _queues_in(state)) or "no node has a queue"
+
+
 def _has_backlog(node: int, kind: bytes, least: int,
                  most: float = math.inf) -> Condition:
     def holds(state: State) -> bool:
         backlog = _backlogs(_queues_in(state)).get((node, kind))
         return backlog is not None and least <= backlog <= most
 
-    return shown_in_tables(holds)
+    return observed_as(_described, holds)
 
 
 def _producer(number: int, sent: int, error: str = "") -> Condition:
@@ -169,7 +178,7 @@ def _producer(number: int, sent: int, error: str = "") -> Condition:
                                        None)
         return queue is not None and (queue.sent, queue.error) == (sent, error)
 
-    return shown_in_tables(holds)
+    return observed_as(_described, holds)
 
 
 _BACKLOG = Story(
@@ -185,7 +194,7 @@ _BACKLOG = Story(
           "window of 8. This producer waits for credit, so the second backlog "
           "stays flat.",
           [_has_backlog(3, b"flow", 7, 8), _has_backlog(2, b"plain", 120)])],
-    is_exact=True, tab="Chart")
+    is_exact=True, needs_full_speed=True, tab="Chart")
 
 _SILENCE = Story(
     "One consumer stops, and another crashes",
@@ -215,5 +224,5 @@ DEMO = LabDemo(
             "RECEIVE": "QUEUE", "CLOSE": "QUEUE", "HALT": ""},
     probe=["PING"], overview_commands=[["QUEUES"]],
     overview=_History().overview, stories=[_BACKLOG, _SILENCE],
-    before_story=lambda nodes: ["restart all"],
+    reports_paused=True, before_story=lambda nodes: ["restart all"],
     requirements=[Requirement("flow/4", "flow_accepted", "open")])

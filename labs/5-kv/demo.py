@@ -6,9 +6,9 @@ import math
 from typing import List, Optional, Tuple
 
 from conclave.demo.conditions import (
-    Entry, State, among, committed, later_term, logs_match, nobody_serves,
-    not_printed, on_majority, parted, printed, refuses_read, role, same_term,
-    serves, uncommitted, write_latency)
+    Entry, State, among, committed, later_term, load_was_intact, logs_match,
+    nobody_serves, not_printed, on_majority, parted, printed, refuses_read, role,
+    same_term, serves, uncommitted, write_latency)
 from conclave.demo.lab import Column, LabDemo, Requirement, Step, Story
 from conclave_lab_5_kv.messages import entry_commands
 
@@ -201,7 +201,7 @@ _SLOW_DISK = Story("The slow disk", [
     Step("disk {a} 0; disk {b} 0; disk {c} 0",
          "All disks are fast again, and so are the writes.", [_FAST]),
     Step("load 0", "Every acknowledged write has been read back.",
-         [printed(".* were acknowledged; none was lost")]),
+         [load_was_intact()]),
 ], nodes=5, is_exact=True, needs_full_speed=True, tab="Chart")
 
 DEMO = LabDemo(

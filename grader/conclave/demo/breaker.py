@@ -9,12 +9,15 @@ from typing import Awaitable, Callable, Dict, List, Sequence
 from ..common.sides import split_sides
 from ..language.world import set_words
 from ..observed.frames import known_messages
+from ..reports.lanes import Link
+from . import faults
 from .cluster import DemoCluster
 from .lab import LabDemo
 from .watch import Watch
 from .words import Refused, listed, to_number
 
 MOST_DELAY_MS = 10_000
+_MOST_WITHHELD = 8  # LINK_MAX_WITHHELD in grader/net/link.h
 
 
 class Breaker:
@@ -78,15 +81,21 @@ class Breaker:
         if self._cluster.state(node) == "down":
             self._say(f"node {node} is already down")
             return
+        self._say_ended_pause(node)
         await self._cluster.kill(node)
         # A lab's own command of that name replaces the demo's.
         cure = "only `reset`" if "RESTART" in self._lab.commands else f"`restart {node}`"
         self._say(f"node {node} is killed; {cure} starts it again")
 
+    def _say_ended_pause(self, node: int) -> None:
+        if self._cluster.state(node) == "paused":
+            self._say(f"this ends node {node}'s pause")
+
     async def _restart(self, words: List[str]) -> None:
         nodes = self.nodes(words, "usage: `restart 2` restarts node 2")
         for node in nodes:
-            if self._cluster.state(node) != "down":
+            self._say_ended_pause(node)
+            if self._cluster.state(node) == "up":
                 self._say(f"node {node} is "
                           + ("the leader" if self._lab.leader
                              and node == self._watch.leader()
@@ -123,11 +132,17 @@ class Breaker:
                           "that take 300 ms longer; 0 removes the delay")
         nodes = self.nodes(words[:-1], "")
         for node in nodes:
+            self._say_replaced(node, "disk delay", self._cluster.nodes[node].sync_delay_ms,
+                               delay_ms)
             self._cluster.nodes[node].sync_delay_ms = delay_ms
         await self._restart(list(map(str, nodes)))
         whose = "their" if nodes[1:] else "its"
         self._say(f"{whose} disk syncs take {delay_ms} ms longer" if delay_ms
                   else f"{whose} disk syncs have no added delay")
+
+    def _say_replaced(self, node: int, fault: str, old_ms: int, new_ms: int) -> None:
+        if old_ms and new_ms not in (0, old_ms):
+            self._say(f"this ends node {node}'s {fault} of {old_ms} ms")
 
     async def _damage(self, words: List[str]) -> None:
         usage = ("usage: `damage 2 blue pink` replaces blue in node 2's files "
@@ -136,6 +151,8 @@ class Breaker:
         old, new = (word.encode(errors="replace") for word in words[-2:])
         if len(old) != len(new):
             raise Refused(usage)
+        for node in nodes:
+            self._say_ended_pause(node)
         await asyncio.gather(*map(self._cluster.kill, nodes))
         for node in nodes:
             changed = self._cluster.damage(node, old, new)
@@ -147,12 +164,9 @@ class Breaker:
     # The network
 
     async def _order(self, mark: str, *orders: Sequence[object]) -> None:
-        """Gives all the orders before those of any later command, even if this one
-        is cancelled. The diagram shows `mark`."""
-        if mark:
-            self._cluster.on_network(mark)
-        await asyncio.shield(asyncio.gather(
-            *(self._cluster.order(*words) for words in orders)))
+        """The diagram shows `mark`."""
+        self._cluster.on_network(mark, True)
+        await self._cluster.order(*orders)
 
     async def _partition(self, words: List[str]) -> None:
         usage = "usage: `partition 1 2 | 3 4 5` separates the two sides"
@@ -166,18 +180,24 @@ class Breaker:
             if named.count(node) > 1:
                 raise Refused(f"node {node} cannot be on two sides")
         sides += [[node] for node in self._cluster.ids if node not in named]
-        await self._separate(sides)
+        sides = [side for side in sides if side]
+        ended = [link for link in self._cluster.faults.having("cut")
+                 if any(set(link) <= set(side) for side in sides)]
+        text = " | ".join(map(listed, sides))
+        await self._order(f"partition {text}", ["partition", *set_words(sides)])
+        if ended:
+            self._say(f"this ends the cut of {faults.links_text(ended)}")
+        self._say(f"the network is partitioned: {text}; `heal` undoes it")
 
     async def _isolate(self, words: List[str]) -> None:
         nodes = self.nodes(words, "usage: `isolate 2` cuts node 2 off from all others")
-        others = [node for node in self._cluster.ids if node not in nodes]
-        await self._separate([*([node] for node in nodes), others])
+        await self._order(f"isolate {listed(nodes)}", *(
+            ["link", *link, "cut=1"] for link in self._links_of(nodes)))
+        self._say(f"the network is partitioned: {faults.sides_text(self._cluster.faults)}; "
+                  "`heal` undoes it")
 
-    async def _separate(self, sides: List[List[int]]) -> None:
-        sides = [side for side in sides if side]
-        text = " | ".join(map(listed, sides))
-        await self._order(f"partition {text}", ["partition", *set_words(sides)])
-        self._say(f"the network is partitioned: {text}; `heal` undoes it")
+    def _links_of(self, nodes: Sequence[int]) -> List[Link]:
+        return [link for link in self._cluster.faults.links if set(link) & set(nodes)]
 
     async def _cut(self, words: List[str]) -> None:
         ends = [self.node(word) for word in words if word != ">"]
@@ -198,21 +218,26 @@ class Breaker:
 
     async def _slow(self, words: List[str]) -> None:
         usage = "usage: `slow 2 200` delays node 2's messages by 200 ms"
-        if len(words) != 2 or to_number(words[1]) < 0:
+        if len(words) < 2 or to_number(words[-1]) < 0:
             raise Refused(usage)
-        nodes, delay_ms = self.nodes(words[:1], usage), to_number(words[1])
+        nodes, delay_ms = self.nodes(words[:-1], usage), to_number(words[-1])
         if delay_ms > MOST_DELAY_MS:
             raise Refused(f"the delay can be at most {MOST_DELAY_MS} ms")
-        await self._order(
-            f"slow {listed(nodes)} by {delay_ms} ms",
-            *(["link", *ends, f"delay_ms={delay_ms}"]
-              for node in nodes for ends in ((node, "*"), ("*", node))))
+        delays_ms = self._cluster.delays_ms
+        for node in nodes:
+            self._say_replaced(node, "delay", delays_ms.get(node, 0), delay_ms)
+            delays_ms[node] = delay_ms
+        # A link between two slow nodes has the longer delay.
+        await self._order(f"slow {listed(nodes)} by {delay_ms} ms", *(
+            ["link", *link, f"delay_ms={max(delays_ms.get(end, 0) for end in link)}"]
+            for link in self._links_of(nodes)))
         for node in nodes:
             self._say_delay(node, delay_ms)
 
     def _say_delay(self, node: int, delay_ms: int) -> None:
         if not delay_ms:
-            self._say(f"node {node}'s links are fast again")
+            but = ", except those to slow nodes" if any(self._cluster.delays_ms.values()) else ""
+            self._say(f"node {node}'s links are fast again{but}")
             return
         late = "" if not self._cluster.is_too_slow(delay_ms) else \
             (f". A round trip now exceeds the {self._cluster.timeout_ms} ms RPC timeout, "
@@ -233,8 +258,15 @@ class Breaker:
                           + ", ".join(one.name for one in known.values()))
         message = known[words[-1].lower()]
         nodes = self.nodes(words[:-1], "")
-        await self._order(f"withhold {listed(nodes)} {message.name}",
-                          *(["link", node, "*", f"withheld={int(message)}"] for node in nodes))
+        orders = []
+        for link in self._cluster.faults.links:
+            if link[0] in nodes:
+                methods = sorted({*self._cluster.faults.withheld(link), int(message)})
+                if len(methods) > _MOST_WITHHELD:
+                    raise Refused(f"at most {_MOST_WITHHELD} types of one node's messages can "
+                                  "be dropped; `isolate` drops them all")
+                orders.append(["link", *link, f"withheld={','.join(map(str, methods))}"])
+        await self._order(f"withhold {listed(nodes)} {message.name}", *orders)
         for node in nodes:
             self._say(f"{message.name} messages from node {node} are dropped; "
                       "`heal` undoes it")
@@ -242,7 +274,10 @@ class Breaker:
     async def _heal(self, words: List[str]) -> None:
         if words:
             raise Refused("`heal` takes no arguments; it repairs every link")
-        await self._order("healed" if any(self._cluster.faults.now.values()) else "", ["heal"])
+        if any(self._cluster.faults.now.values()):
+            self._cluster.on_network("healed", False)
+        self._cluster.delays_ms.clear()
+        await self._cluster.order(["heal"])
         stopped = [f"{node} is {self._cluster.state(node)}"
                    for node in self._cluster.ids
                    if self._cluster.state(node) != "up"]

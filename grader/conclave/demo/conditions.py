@@ -11,10 +11,14 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, List, Mapping, Sequence, Set, Tuple
+from typing import (TYPE_CHECKING, Any, Callable, Dict, List, Mapping,
+                    Sequence, Set, Tuple)
 
 from . import observations as seen
 from .overview import Overview
+
+if TYPE_CHECKING:
+    from .client import Request
 
 
 @dataclass(frozen=True)
@@ -52,6 +56,8 @@ class State:
     overview: Overview = field(default_factory=Overview)
     # The part of the output that nodes have sent, with the command of each.
     replies: Sequence[Tuple[str, str]] = ()
+    requests: Sequence[Request] = ()  # the latest, including the viewer's
+    was_load_intact: bool = False     # it has read all its writes back
 
     def ids(self, names: str) -> List[int]:
         """The nodes that are named; all of them for "all"."""
@@ -81,6 +87,12 @@ def shown_in_tables(holds: Condition) -> Condition:
     return _Observing(seen.tables, holds)
 
 
+def observed_as(describe: Callable[[State], str],
+                holds: Condition) -> Condition:
+    """A condition that describes the state itself, if it does not hold."""
+    return _Observing(describe, holds)
+
+
 def printed(pattern: str, times: int = 1) -> Condition:
     """So many lines that the step printed start with a regular expression."""
     return _Observing(seen.output, lambda state: len(re.findall(
@@ -99,9 +111,24 @@ def reads(value: str) -> Condition:
 
 
 def refuses_read(name: str) -> Condition:
-    """The step's read at this node has failed."""
-    return _Observing(seen.output, lambda state: printed(
-        rf"\(error\)|node {state.ids(name)[0]} does not answer")(state))
+    """The latest request to this node has failed."""
+    def holds(state: State) -> bool:
+        asked = [one for one in state.requests if one.node in state.ids(name)]
+        return any(one.outcome and not one.has_succeeded for one in asked[-1:])
+    return _Observing(seen.output, holds)
+
+
+def answered_by(key: str, names: str) -> Condition:
+    """One of these nodes got the latest request for a key."""
+    def holds(state: State) -> bool:
+        nodes = [one.node for one in state.requests if key in one.words]
+        return bool(nodes) and nodes[-1] in state.ids(names)
+    return _Observing(seen.output, holds)
+
+
+def load_was_intact() -> Condition:
+    """The load has ended, and has read every acknowledged write back."""
+    return _Observing(seen.output, lambda state: state.was_load_intact)
 
 
 def role(names: str, *roles: str) -> Condition:

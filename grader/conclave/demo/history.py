@@ -103,8 +103,8 @@ class History:
         self._lives.add(node, now_us, kind)
         self._faults.append(Event(node, now_us, tag, is_running=is_running))
 
-    def take_network(self, label: str) -> None:
-        tag = Tag(label, "gray" if label == "healed" else "red")
+    def take_network(self, label: str, is_fault: bool) -> None:
+        tag = Tag(label, "red" if is_fault else "gray")
         self._faults.append(Event(None, self._sight.now_us(), tag))
 
     def _transit(self, message: Message, offset_us: int = 0) -> Transit:

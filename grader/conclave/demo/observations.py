@@ -58,7 +58,8 @@ def output(state: State) -> str:
 def tables(state: State) -> str:
     """The lab's own tables; see `LabDemo.overview`."""
     rows = [
-        ", ".join(map(" ".join, zip(panel.header, row)))
+        ", ".join(f"{name} {cell}" for name, cell in zip(panel.header, row)
+                  if cell)
         for panel in state.overview.panels
         for row in panel.rows
     ]

@@ -11,6 +11,7 @@ from typing import Dict, List, Optional, Sequence
 
 from ..observed.frames import method_name
 from ..reports.lanes import Faults
+from .faults import Fault, in_force
 from .lab import Column
 from .overview import Overview
 from .watch import Health
@@ -37,12 +38,16 @@ class Scene:
     faults: Faults
     columns: Sequence[Column] = ()         # of the lab
     load: str = ""                         # how the load goes, if there is one
-    hint: str = ""                         # what to type elsewhere
+    page: str = ""                         # its address
     authors: Dict[int, str] = field(default_factory=dict)  # if they differ
     overview: Overview = field(default_factory=Overview)
     crashes: Dict[int, str] = field(default_factory=dict)  # "state.c:12", or ""
     leader: str = ""                       # the role that needs confirmation
     disk_ms: Dict[int, int] = field(default_factory=dict)  # added to each sync
+    delays_ms: Dict[int, int] = field(default_factory=dict)  # added to a node's links
+
+    def in_force(self) -> List[Fault]:
+        return in_force(self.faults, self.delays_ms, self.disk_ms)
 
     def role(self, node: int) -> str:
         """One word."""
@@ -75,7 +80,7 @@ class Paint:
         return f"\x1b[{code}m{text}\x1b[0m" if self.is_on and code else text
 
 
-def links(faults: Faults, node: int) -> str:
+def _link_faults(faults: Faults, node: int) -> List[str]:
     """What is wrong with a node's links, in words."""
     others = [one for one in faults.ids if one != node]
     cut = faults.having("cut")
@@ -99,15 +104,13 @@ def links(faults: Faults, node: int) -> str:
     for delay_ms, to in sorted(delays.items()):
         whom = "all" if to == others else listed(to)
         parts.append(f"{delay_ms} ms to {whom}")
-    withheld = {int(method) for (one, _), method
-                in faults.having("withheld").items() if one == node}
-    parts += [f"its {method_name(method)} is dropped" for method in withheld]
-    return ", ".join(parts) or "fine"
+    withheld = set().union(*(faults.withheld((node, other)) for other in others))
+    return parts + [f"its {method_name(method)} is dropped" for method in sorted(withheld)]
 
 
-def _faults(scene: Scene, node: int) -> str:
+def faults_text(scene: Scene, node: int) -> str:
     disk = f"; disk +{scene.disk_ms[node]} ms" if scene.disk_ms.get(node) else ""
-    return links(scene.faults, node) + disk
+    return (", ".join(_link_faults(scene.faults, node)) or "fine") + disk
 
 
 def _cell(scene: Scene, node: int, column: Column) -> str:
@@ -121,7 +124,7 @@ def _cell(scene: Scene, node: int, column: Column) -> str:
         role = scene.role(node)
         return f"{role}?" if role == scene.leader and not scene.health[node].serves else role
     if column is _LINKS:
-        return _faults(scene, node)
+        return faults_text(scene, node)
     health = scene.health[node]
     value = health.told.get(column.name) \
         if scene.states[node] == "up" and health.answers else None
@@ -173,8 +176,8 @@ def _compact(scene: Scene, width: int) -> str:
     parts = []
     for node in scene.ids:
         text = f"{node} {scene.role(node)}"
-        if _faults(scene, node) != "fine":
-            text += "*"  # something is wrong with its links or its disk
+        if _link_faults(scene.faults, node) or scene.disk_ms.get(node):
+            text += "*"
         parts.append(text)
     return " | ".join(parts)[:width]
 
@@ -193,7 +196,7 @@ def view(scene: Scene, width: int, height: int, paint: Paint) -> List[str]:
     if height >= rows + 3 + len(more) + _FULL_ROOM:
         lines += more
     # A part of an address is of no use.
-    hints = scene.hint, scene.hint.rpartition(" ")[2], ""
+    hints = scene.page and f"in a browser: {scene.page}", scene.page, ""
     lines.append(scene.load[:width] or next(hint for hint in hints if len(hint) <= width))
     return lines + [paint("faint", "-" * width)]
 

@@ -16,17 +16,18 @@ from __future__ import annotations
 
 import json
 from collections import deque
-from typing import Any, Callable, Deque, Dict, List, Optional, Sequence
+from typing import Any, Callable, Deque, Dict, List, Optional, Sequence, Set
 
 from ..observed.frames import Frame
 from ..observed.record import Record
 from ..reports import lanes, timeline
+from .faults import CUT, Fault
 
 NEVER_US = 1 << 52         # the end of what goes on
 _KEPT = {"frames": 6_000, "roles": 500, "lives": 300, "curves": 2_400,
          "lines": 400}
 _SAMPLE_US = 2_000_000     # after the last frame that the proxy left out
-_MOST_ORDERS = 300         # to the network, drawn as bands
+_MOST_SPANS = 300          # of each kind: bands, sides and samples
 
 Row = List[Any]
 
@@ -35,18 +36,14 @@ class Sight:
     """Gathers it, and makes messages of it."""
 
     def __init__(self, ids: Sequence[int], record: Record,
-                 now_us: Callable[[], int], orders: List[lanes.Order],
-                 on_frame: Sequence[Callable[[Frame], None]]):
-        self._new_orders = orders  # the cluster appends, and this empties it
+                 now_us: Callable[[], int], on_frame: Sequence[Callable[[Frame], None]]):
         self._on_frame = on_frame
         self._last_frame = 0      # its number
         self._samples: List[Row] = []  # [from, until]: frames were left out
         self.now_us = now_us      # the record's clock
-        self._ids = ids
         self._record = record
         self._turns: Dict[int, lanes.Turn] = {}
         self._labels: Dict[int, str] = {}     # shown instead of "follower"
-        self._orders: List[lanes.Order] = []
         self._under_way: Dict[int, Row] = {}  # frames without a fate
         self._past: Dict[str, Deque[Row]] = {
             name: deque(maxlen=most) for name, most in _KEPT.items()}
@@ -78,6 +75,29 @@ class Sight:
             now_us = self.now_us()
             self._turns[node] = lanes.Turn(now_us, lanes.FOLLOWER, term, 0)
             self.add("roles", [node, now_us, label, term, None])
+
+    def note_network(self, faults: Sequence[Fault], sides: Sequence[Set[int]]) -> None:
+        """The network's faults have changed. One band has all cuts, and another
+        the other faults, so that two rows can hold any number of them."""
+        now_us = self.now_us()
+        bands = [list(band) for band in self.said("bands") or ()]
+        for is_cut in True, False:
+            chosen = [fault for fault in faults if (fault.kind == CUT) == is_cut]
+            text = "; ".join(fault.text for fault in chosen)
+            latest = next((band for band in bands if band[1] == NEVER_US and band[4] == is_cut),
+                          None)
+            if latest and latest[2] == text:
+                continue
+            if latest:
+                latest[1] = now_us
+            if chosen:
+                links = sorted(set().union(*(fault.links for fault in chosen)))
+                bands.append([now_us, NEVER_US, text, links, is_cut])
+        old = bands[:-_MOST_SPANS]
+        self.put(bands=[band for band in old if band[1] == NEVER_US] + bands[len(old):])
+        earlier, parts = self.said("sides") or [], [sorted(side) for side in sides]
+        if not earlier or earlier[-1][1] != parts:
+            self.put(sides=[*earlier[-_MOST_SPANS:], [now_us, parts]])
 
     def forget_terms(self) -> None:
         """The nodes restart empty."""
@@ -117,14 +137,9 @@ class Sight:
         self._settle()
         self.put(samples=self._samples, is_sample=any(
             self.now_us() - until_us < _SAMPLE_US for _, until_us in self._samples[-1:]))
-        if self._new_orders:
-            self._orders = [*self._orders, *self._new_orders][-_MOST_ORDERS:]
-            self._new_orders.clear()
-            bands, sides = lanes.network(self._orders, self._ids, NEVER_US)
-            self.put(**timeline.network_rows(bands, sides, self._ids))
 
     def _note_sample(self, time_us: int) -> None:
-        earlier, from_us = self._samples[-_MOST_ORDERS:], time_us
+        earlier, from_us = self._samples[-_MOST_SPANS:], time_us
         if earlier and time_us - earlier[-1][1] < _SAMPLE_US:
             from_us = earlier.pop()[0]
         self._samples = [*earlier, [from_us, time_us]]

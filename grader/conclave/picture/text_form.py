@@ -7,7 +7,7 @@ from html import escape
 from typing import Dict, Iterator, List, Sequence, Tuple
 
 from .messages import entries_text, listed
-from .view import NodeView, View
+from .view import NodeView, View, numbered_label
 
 _MAX_ENTRIES = 12  # that are listed with their commands, as in the table
 _FATES = {"flying": "in flight", "delivered": "delivered", "lost": "lost"}
@@ -17,6 +17,7 @@ def markup(view: View) -> str:
     """An HTML list, with one item on each line."""
     items = [f"<li>{escape(item)}</li>" for item in (
         *(" ".join(_node(view, node)) for node in view["nodes"]),
+        *filter(None, [" ".join(view.get("faults", ()))]),
         *_lanes(view), *_panels(view), *_clients(view), *_messages(view))]
     start = '<ul class="text-form" aria-label="The picture as text">'
     return "\n".join([start, *items, "</ul>\n"])
@@ -60,9 +61,6 @@ def _links(view: View, own: int) -> Iterator[str]:
             peers.setdefault(state, []).append(peer)
     for state, ids in peers.items():
         yield f"{state} {_named(unit, ids)}"
-    for first, second, note in view.get("link_notes", ()):
-        if own in (first, second):
-            yield f"{note} with {unit} {second if own == first else first}"
 
 
 def _log(node: NodeView, has_commands: bool) -> Iterator[str]:
@@ -151,7 +149,8 @@ def _messages(view: View) -> Iterator[str]:
     links: Dict[Tuple[int, ...], Counter[str]] = {}
     for message in view["messages"]:
         if message["label"]:
-            facts = [*dict.fromkeys([message["kind"], message["label"]]),
+            facts = [*dict.fromkeys([message["kind"],
+                                     numbered_label(message)]),
                      "late" if message["late"] else "",
                      _FATES[message["fate"]]]
             counts = links.setdefault(tuple(message["link"]), Counter())

@@ -147,11 +147,12 @@ class Plot(unittest.TestCase):
                                 n1=[row(0, b"plain", 2, sent=5 * quarter),
                                     row(1, b"flow", 3, sent=quarter + 8)],
                                 n3=[row(1, b"flow", -1, taken=quarter)])
-        self.assertEqual(shown.curves, ("backlog", {
-            "2: plain calls": 7996, "3: a flow": 8}))
+        self.assertEqual(shown.curves, ("backlog", [
+            ("node 2, by plain calls", "red", 7996),
+            ("node 3, by a flow", "green", 8)]))
         climbing, flat = (cells[2] for cells in shown.panels[0].rows)
         self.assertEqual(list(climbing), sorted(climbing))
-        self.assertEqual((climbing[-1], flat), ("█", "▁" * 16))
+        self.assertEqual((climbing[-1], flat), ("█", "▂" * 16))
         self.assertIn("backlog over 490 s", shown.panels[0].header)
         self.assertEqual({node: tags[0][0].label
                           for node, tags in shown.tags.items()},

@@ -146,8 +146,9 @@ class Terminal(unittest.TestCase):
     def test_the_pages_address_is_whole_or_absent(self):
         address = "http://" + "a" * 68
         scene = screen.Scene("", [1], {1: ""}, {1: "up"}, {1: Health()},
-                             Faults([1]), (), hint=f"in a browser: {address}")
-        for width, shown in (89, scene.hint), (75, address), (74, ""):
+                             Faults([1]), (), page=address)
+        for width, shown in ((89, f"in a browser: {address}"), (75, address),
+                             (74, "")):
             lines = screen.view(scene, width, 30, screen.Paint(False))
             self.assertEqual(lines[-2], shown)
 

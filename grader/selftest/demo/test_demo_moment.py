@@ -96,7 +96,8 @@ class Links(unittest.IsolatedAsyncioTestCase):
         self.addAsyncCleanup(cluster.close)
         cluster.proxy.command, rng, delays_ms = command, random.Random(1), [0]
         for _ in range(200):
-            await cluster.order("link", 1, 2, f"delay_ms={rng.randrange(225)}")
+            await cluster.order(
+                ["link", 1, 2, f"delay_ms={rng.randrange(225)}"])
             before_s = cluster.pace.now_s()
             with mock.patch.object(asyncio, "sleep", sleep):
                 await cluster.set_speed(rng.randint(1, 10))

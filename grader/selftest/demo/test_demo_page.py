@@ -308,7 +308,7 @@ class Page(unittest.TestCase):
             self.browser.click(place, meanwhile="showCluster()")
             self.assertEqual(self.browser.run("chosen"), [first] * is_chosen)
         self.browser.click('[data-key="x"]')
-        self.assertEqual(self.demo.until("^> (.*)")[1], f"partition {first}")
+        self.assertEqual(self.demo.until("^> (.*)")[1], f"isolate {first}")
         self.demo.until("^the network is partitioned")
         self.browser.until("DATA.bands.length === 1 && "
                            "FRAMES.some((one) => one.lost === 'cut')")
@@ -320,7 +320,7 @@ class Page(unittest.TestCase):
         for kind in "reply", "AppendEntries", "RequestVote":
             self.assertIn(kind, legend)
         said = self.browser.run("document.querySelector('#said').innerText")
-        for line in (f"partition {first}", "> set colour blue",
+        for line in (f"isolate {first}", "> set colour blue",
                      f"node {second} leads in term"):
             self.assertIn(line, said)
         self.assertIsNone(

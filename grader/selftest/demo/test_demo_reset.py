@@ -10,7 +10,6 @@ import unittest
 from unittest import mock
 
 from conclave.demo import __main__ as demo_main, loading
-from conclave.demo.breaker import Breaker
 from conclave.demo.cluster import Folder
 from conclave.demo.commands import Commands
 from conclave.demo.lab import LabDemo
@@ -217,7 +216,7 @@ class Parts(unittest.TestCase):
         commands.play.reset.assert_not_awaited()
         asyncio.run(obey("story reset"))
         commands.play.reset.assert_awaited_once()
-        client.ask.assert_awaited_once_with(["reset"])
+        client.ask.assert_awaited_once_with(["reset"], False)
 
     def test_a_cluster_is_back_once_no_node_can_depose_its_leader(self):
         for leader, is_damaged, term, commit, is_stable in (
@@ -231,21 +230,6 @@ class Parts(unittest.TestCase):
             stage = LiveStage(mock.Mock(is_damaged=is_damaged), watch,
                               *[None] * 6)
             self.assertEqual(stage._is_stable(), is_stable, (term, commit))
-
-    def test_each_network_fault_leaves_a_mark(self):
-        marks = []
-        cluster = mock.MagicMock(ids=[1, 2, 3], on_network=marks.append,
-                                 order=mock.AsyncMock())
-        cluster.pace.slow.return_value = 1
-        breaker = Breaker(LabDemo(), cluster, None, mock.Mock())
-        for line in ("heal", "cut 1 > 2", "cut 1 2", "isolate 3", "slow 2 70",
-                     "withhold 1 AppendEntries", "heal"):
-            cluster.faults.now = {(1, 2): {"cut": "1"} if marks else {}}
-            name, *words = line.split()
-            asyncio.run(breaker.commands[name](words))
-        self.assertEqual(marks, [
-            "cut 1 > 2", "cut 1 2", "partition 3 | 1 2", "slow 2 by 70 ms",
-            "withhold 1 AppendEntries", "healed"])
 
     def test_a_demo_that_started_no_node_has_left_nothing_to_keep(self):
         with tempfile.TemporaryDirectory() as scratch, \

@@ -205,6 +205,25 @@ class Playing(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(labels(watch.overview.tags),
                          {1: ["lease/amber"], 2: []})
 
+    async def test_a_paused_consumer_keeps_its_backlog(self):
+        async def reply(line, _, commands):
+            sent, taken = (9, 0) if line.address[-1] == "1" else (0, 4)
+            queue = [0, b"plain", 3 - int(line.address[-1]), 0, sent, b"OK",
+                     taken, b"OK"]
+            return [[b"role", b"none"], [queue]][:len(commands)]
+
+        states = {1: "up", 2: "up"}
+        watch = Watch({1: "unused:1", 2: "unused:2"},
+                      find(ROOT / "labs", "flow"),
+                      lambda node: states[node] == "up",
+                      is_paused=lambda node: states[node] == "paused")
+        with mock.patch.object(Line, "ask_all", reply):
+            for states[2] in "up", "paused", "down":
+                await watch.look()
+                self.assertEqual(
+                    labels(watch.overview.tags),
+                    {} if states[2] == "down" else {2: ["backlog 5/red"]})
+
     async def test_a_command_waits_for_its_cue(self):
         node = mock.Mock(role="down", has_crashed=False)
         stage = mock.Mock(now_s=lambda: 0, patience_s=lambda: -1,

@@ -103,13 +103,11 @@ class Truth(unittest.TestCase):
         wait_until(
             lambda: last_entries()[-1:] == ["del b"], "the last write is shown"
         )
+        tail = demo.page["tails"][0]
         self.assertEqual(
-            last_entries()[:3],
-            [
-                "cas a y (no effect)",
-                "a += 1 (no effect)",
-                "cas a z (no effect)",
-            ],
+            [text for at, _, text in tail["entries"]
+             if at in tail["ineffective"]],
+            ["cas a y", "a += 1", "cas a z"],
         )
         picture = demo.page["pictures"]["Cluster"]
         self.assertEqual(picture.count("small struck"), 3)

@@ -57,7 +57,8 @@ def button(tab, rng, ids):
     return rng.choice([
         f"kill {whom}", f"kill {whom}", f"restart {nodes or 'down'}",
         f"{'resume' if is_paused else 'pause'} {whom}", f"pause {whom}",
-        f"partition {whom}", f"slow {whom.split()[0]} 150", "heal",
+        f"partition {whom}" if " " in whom else f"isolate {whom}",
+        f"slow {whom} 150", "heal",
         "cut {} > {}".format(*rng.sample(ids, 2)),
         "speed full" if tab.data["cluster"]["slowed"] else "speed slow",
         "load 0" if tab.data["cluster"]["load"] else "load 2"])

@@ -248,12 +248,12 @@ class FromTheRecord(unittest.TestCase):
 
     def test_commands_and_partitions_are_shown_until_a_story_starts(self):
         request = Request(["set", "k", "v" * 20], 1)
-        self.history.take_network("partition 1 | 2")
+        self.history.take_network("partition 1 | 2", True)
         self.now_ms = 2
         self.history.take_command(request)
         self.history.take_command(Request(["has", "no", "node", "yet"]))
         self.now_ms = 3
-        self.history.take_network("healed")
+        self.history.take_network("healed", False)
         self.now_ms, request.outcome = 4, "(error) LOST and why"
         self.history.take_command(request)
         self.assertEqual(self.events(), [

@@ -3,9 +3,12 @@ steps describes, whatever a visitor typed before. A story that does not get
 there says what happened.
 
     SEED=2 make test ARGS=stories     other commands before each story
+    LABS=kv make test ARGS=stories    all of a lab's stories in slow motion
 """
 
+import asyncio
 import concurrent.futures
+import itertools
 import json
 import os
 import pathlib
@@ -16,10 +19,12 @@ import unittest
 from unittest import mock
 
 from browser import Browser
+from conclave.demo.commands import Commands
 from conclave.demo.conditions import (NodeState, State, committed, logs_match,
                                       on_majority, uncommitted)
 from conclave.demo.lab import LabDemo, Step, find
 from conclave.demo.stage import LiveStage
+from conclave.demo.story import Player
 from conclave.demo.watch import Watch
 from demo_driver import LIMIT_S, Demo
 from demo_visitor import visit
@@ -35,6 +40,7 @@ PAUSE_S = 7.0
 # This lab repeats the stories of kv, so they run with a leader of either kind.
 OPTIONS = {"membership": ("--with", "step_down_ms=0")}
 FAULTS = "partition", "pause", "incrby bob"
+SLOW_SAMPLE = ("flow", 1), ("paxos", 1)
 SEED = os.environ.get("SEED", "1")
 
 
@@ -48,11 +54,13 @@ class Stories(unittest.TestCase):
         demo.until("`help` lists")
         return demo
 
-    def play(self, demo, lab, stories):
-        """Plays them in turn, each after some random commands."""
+    def play(self, demo, lab, stories, is_slow=False):
+        """Plays them in turn, each after some random commands, or else in slow
+        motion. `stories` has their numbers too."""
         rng = random.Random(f"{SEED} {lab}")
-        for number, story in enumerate(stories, 1):
-            for line in visit(lab, rng, 10 if IS_FULL else 3):
+        for number, story in stories:
+            for line in ["speed slow"] if is_slow \
+                    else visit(lab, rng, 10 if IS_FULL else 3):
                 if IS_FULL or not line.startswith("load"):  # It is expensive.
                     demo.type(line)
             demo.type("finished")
@@ -111,13 +119,23 @@ class Stories(unittest.TestCase):
         self.assertFalse(suspects(State({5: NodeState("silent")})))
 
     def test_every_story_is_true(self):
+        self.play_all(lambda name: True, False)
+
+    def test_every_story_is_true_in_slow_motion(self):
+        named = os.environ.get("LABS", "").split()
+        self.play_all(lambda name: name[0] in named if named
+                      else IS_FULL or name in SLOW_SAMPLE, True)
+
+    def play_all(self, is_chosen, is_slow):
         # Labs are loaded before any thread starts: loading is not thread-safe.
-        stories = {lab: find(ROOT / "labs", lab).stories for lab in LABS}
+        stories = {lab: [(number, story) for number, story
+                         in enumerate(find(ROOT / "labs", lab).stories, 1)
+                         if is_chosen((lab, number))] for lab in LABS}
         with concurrent.futures.ThreadPoolExecutor(len(LABS)) as pool:
             plays = {lab: pool.submit(self.play,
                                       self.start("--lab", lab,
                                                  *OPTIONS.get(lab, ())),
-                                      lab, stories[lab])
+                                      lab, stories[lab], is_slow)
                      for lab in LABS if stories[lab]}
             for lab, play in plays.items():
                 with self.subTest(lab=lab):
@@ -177,8 +195,44 @@ class Stories(unittest.TestCase):
         demo.until(r"^\[2/6\] Node")
         demo.type("kill all", "patience 2", "story next")
         demo.until(r"^\[3/6\] The scenario stops, because")
+        self.assertRegex(demo.until("^Expected: .*")[0], r"\b[Aa] node\b")
+        self.assertNotRegex(demo.said[-1], "[Nn]ode 0")
         demo.until(r"^Observed: no node serves \(nodes 1.*3: down\)")
         self.assertRegex(demo.until(".").string, "^Your `patience 2` may be")
+
+    def test_a_closed_story_leaves_no_command_and_no_speed(self):
+        demo = self.start("--lab", "paxos")
+        demo.type("story 2")
+        demo.until(r"^\[1/3\]")
+        demo.type("story next")
+        demo.until(r"^\[2/3\]")
+        demo.type("story stop", "heal")
+        demo.until("^the cluster runs at full speed")
+        demo.type("@2 decide 1 plum", "finished")
+        first = len(demo.said)
+        demo.until("unknown command 'finished'")
+        self.assertEqual(sum(line.startswith('"')
+                             for line in demo.said[first:]), 1, demo.said)
+
+
+class Disturbed(unittest.IsolatedAsyncioTestCase):
+    async def test_a_viewers_fault_shortens_a_wait(self):
+        clock = itertools.count()
+        state = State({1: NodeState("down")})
+        stage = mock.Mock(now_s=lambda: next(clock),
+                          state=mock.AsyncMock(return_value=state))
+        player = Player(LabDemo(), [1], 0, stage, None, None, None)
+        player._perform = lambda *_: asyncio.Future()  # It never happens.
+        commands = Commands(LabDemo(), mock.Mock(), None, mock.Mock(names=[]),
+                            *[None] * 4)
+        commands.play = player
+        commands.note_typed("heal")
+        self.assertFalse(player.has_foreign_fault)
+        commands.note_typed("kill 1")
+        with mock.patch.multiple("conclave.demo.story", _DISTURBED_S=0,
+                                 _POLL_S=0):
+            self.assertEqual(await player._perform_in_time(None, None),
+                             "node 1: down")
 
 
 class EarlierEntries(unittest.IsolatedAsyncioTestCase):
@@ -196,13 +250,14 @@ class EarlierEntries(unittest.IsolatedAsyncioTestCase):
         cluster.faults.having.return_value = []
         self.stage = LiveStage(
             cluster, watch, mock.Mock(), mock.Mock(logs=self.tails), None,
-            mock.Mock(in_flight=0), mock.Mock(), None)
+            mock.Mock(in_flight=0, requests=[]), mock.Mock(), None)
 
     async def start_empty(self):
         self.logs = {node: ([], 0) for node in self.NODES}
 
     async def tails(self):
-        return [{"id": node, "group": 1, "commit": commit, "entries": entries}
+        return [{"id": node, "group": 1, "commit": commit, "entries": entries,
+                 "ineffective": []}
                 for node, (entries, commit) in self.logs.items()]
 
     def random_entries(self, rng, before, term):

@@ -1,12 +1,10 @@
 """A story's picture keeps what its caption mentions."""
 
 import copy
-import re
 import unittest
 from types import SimpleNamespace
 from unittest import mock
 
-from conclave.demo import screen
 from conclave.demo.step_messages import StepMessages
 from conclave.demo.client import Request
 from conclave.demo.conditions import State
@@ -16,10 +14,7 @@ from conclave.demo.pictures import Pictures, _limit_labels
 from conclave.demo.session import Demo
 from conclave.demo.sight import Sight
 from conclave.demo.story import Player
-from conclave.demo.traffic import Traffic
-from conclave.demo.watch import Health, Watch
-from conclave.picture.space_time import SpaceTime
-from conclave.reports.lanes import Faults
+from conclave.demo.watch import Health
 from paths import ROOT
 from random_views import tagged_view
 
@@ -73,7 +68,8 @@ class Steps(unittest.IsolatedAsyncioTestCase):
             self.step.take(message(line))
 
         typed, shown = [], []
-        demo = mock.Mock(sight=Sight([1], None, lambda: 0, [], []))
+        demo = mock.Mock(sight=Sight([1], None, lambda: 0, []),
+                         _story_tasks=set())
         demo.client.requests, demo._traffic.step = [], self.step
         stage = mock.AsyncMock(now_s=lambda: 0, patience_s=lambda: 1,
                                repairs=lambda _: ["heal"],
@@ -120,37 +116,6 @@ class Steps(unittest.IsolatedAsyncioTestCase):
                                    disk_ms={})
             box = Pictures(watch, None, None, None)._group(scene, 1)
             self.assertEqual((box["role"], box["badge"]), (role, badge))
-
-    def test_every_lasting_fault_is_in_each_picture_and_in_the_table(self):
-        for count, group_size in (5, 0), (9, 0), (9, 3):
-            ids = list(range(1, count + 1))
-            for orders, disk_ms, pictured, listed in (
-                    (["link 2 * delay_ms=70", "link * 2 delay_ms=70"], 0,
-                     "+70 ms", "70 ms to all"),
-                    (["link 2 * withheld=2"], 0, " lost", " is dropped"),
-                    (["link 2 3 cut=1"], 0, "cut", "cannot reach 3"),
-                    ([], 317, "disk +317 ms", "disk +317 ms"),
-                    (["link 2 * withheld=2"], 317, "disk", "; disk +317 ms")):
-                faults = Faults(ids)
-                for order in orders:
-                    faults.obey(order.split())
-                watch = Watch(dict.fromkeys(ids, "unused:1"),
-                              LabDemo(group_size=group_size), lambda _: True)
-                scene = screen.Scene(
-                    "", ids, watch.addresses, dict.fromkeys(ids, "up"),
-                    watch.health, faults, disk_ms={2: disk_ms})
-                cluster = mock.Mock(pace=mock.Mock(slow=lambda: 1))
-                drawn = Pictures(
-                    watch, Sight(ids, None, lambda: 0, [], []),
-                    Traffic([], None), cluster,
-                ).draw(scene, [], 0, False, SpaceTime([]))
-                for tab in drawn.keys() - {"Group 2", "Group 3"}:
-                    texts = re.findall(r"<(?:text|p) [^>]*>([^<]*)",
-                                       drawn[tab])
-                    self.assertIn(pictured, " ".join(texts), (count, tab))
-                    self.assertNotIn("node 1: ", " ".join(texts))
-                rows = screen.table(scene, 30, screen.Paint(False), True)
-                self.assertIn(listed, rows[2])
 
     def test_the_last_request_displaces_older_keys_in_a_story(self):
         keys = [f"key{number}" for number in range(30)]

@@ -98,8 +98,6 @@ class TextForm(unittest.TestCase):
                     both | peers("receive from but not send to", text),
                     {peer for peer in ids - {own}
                      if (peer, own) not in view["cuts"]})
-                self.assertEqual(peers(r"\+20 ms with", text),
-                                 {1: {2}, 2: {1}}.get(own, set()))
 
     def test_tables_clients_and_labelled_messages_follow_the_nodes(self):
         for view, _, items in self.cases():

@@ -44,7 +44,7 @@ def random_view(rng):
             for link in rng.choices(links, k=len(ids))],
         sides=rng.choice([[], [[number] for number in ids]]),
         cuts=rng.sample(links, rng.randrange(len(links))),
-        link_notes=[(1, 2, "+20 ms")], clients=[(1, "GET a", "")],
+        clients=[(1, "GET a", "")],
         panels=[[["key", "value"], ["a", "1"], ["A note."]]],
         has_logs=True, has_tables=True, leader=1, is_busy=rng.random() < .1)
     if rng.random() < .1:

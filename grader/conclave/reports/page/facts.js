@@ -6,7 +6,10 @@
 const KEPT_CURVE = 4000;
 const strips = document.querySelector("#strips canvas");
 let curve = [];            /* {time, writes, median, slowest, entries} */
-let ownCurves = null;      /* a lab's latest [quantity, {curve: value}] */
+let ownCurves = null;      /* a lab's latest [quantity, [[name, color, value], ...]] */
+/* The colors of a lab's tags, as in live.css. */
+const PAINTS = { blue: "accent", green: "good", red: "bad", gray: "dim", amber: "vote",
+  purple: "snapshot" };
 
 /* ---- The legend of the arrows -------------------------------------------- */
 
@@ -102,8 +105,9 @@ function showStory() {
 function takeCurves(rows, isAnew) {
   if (isAnew) curve = [];
   for (const [time, writes, , median, slowest, entries, own] of rows) {
-    curve.push({ time, writes, median, slowest, entries, ...own?.[1] });
-    if (own && Object.keys(own[1]).length) ownCurves = own;
+    const values = Object.fromEntries((own?.[1] ?? []).map(([name, , value]) => [name, value]));
+    curve.push({ time, writes, median, slowest, entries, ...values });
+    if (own?.[1].length) ownCurves = own;
   }
   const box = strips.parentElement;
   if (ownCurves && !box.classList.contains("own")) {
@@ -126,7 +130,8 @@ function paintStrips() {
   const ctx = prepare(strips, width, height);
   const inSight = curve.filter((one) => one.time >= view.from - 1e6
     && one.time <= view.to + 1e6);
-  const left = strips.left || 0, half = ownCurves ? height : height / 2;
+  const ownColors = [...new Set(ownCurves?.[1].map(([, color]) => color))];
+  const left = strips.left || 0, half = height / (ownColors.length || 2);
   const spoken = [];
   const strip = (top, title, unit, lines) => {
     const most = roundUp(Math.max(1, ...lines.flatMap(([name]) =>
@@ -181,9 +186,12 @@ function paintStrips() {
     ctx.fillText(most.toLocaleString("en") + unit, left + 6, top + 10);
   };
   if (ownCurves) {
-    const paints = ["bad", "good", "accent", "warn"];
-    strip(0, ownCurves[0], "", Object.keys(ownCurves[1])
-      .map((name, at) => [name, paints[at % paints.length], 2.5, name]));
+    /* Each color has its own scale, so that a large value cannot flatten a small one. */
+    ownColors.forEach((color, at) => {
+      const own = ownCurves[1].filter((one) => one[1] === color);
+      strip(at * half, ownCurves[0], "", own.map(([name], place) =>
+        [name, PAINTS[color], place ? 1.5 : 2.5, `${name}: ${inSight.at(-1)?.[name] ?? "none"}`]));
+    });
   } else {
     strip(0, "writes/s", "", [["writes", "good", 2.5, "acknowledged to the demo's clients"],
       ["entries", "dim", 1, "entries committed"]]);
