@@ -17,12 +17,13 @@ from ..scenarios.narration import instruction
 from ..scenarios.scenario import PASSIVE, Scenario
 from ..submissions.build import NotBuilt
 from . import tours
-from .cited_label import without_number
 from .recorder import Outcome
 from .runner import Runner
 
 _HARMS = pathlib.Path(__file__).resolve().parent / "recordings" / "harms"
 _MAX_FACTS = 2  # in the description of a difference
+# The first line of a scenario whose moves the user did not find.
+SUPPLIED = "# From the supplied solution"
 
 
 def named(name: str) -> Puzzle:
@@ -69,7 +70,7 @@ def state(runner: Runner, scenario: Scenario, line: int,
             "change": f"{subject} {verb}: {change.place}, {change.function}",
             "hints": [*puzzle.hints, "One solution: "
                       + "; ".join(map(instruction, witness)) + "."],
-            "solution": puzzle.solved_text,
+            "solution": f"{SUPPLIED}\n{puzzle.solved_text}",
             "next": "".join(one.text for one
                             in others[others.index(puzzle) + 1:][:1])}
 
@@ -113,7 +114,7 @@ def _facts(outcome: Outcome) -> List[str]:
             facts[name], **facts) if name in facts else ""
             for node, facts in outcome.facts.items()]
 
-    replies = {tuple(one["link"]): without_number(one["label"])
+    replies = {tuple(one["link"]): one["label"]
                for one in outcome.view["messages"]
                if one["name"] and one["kind"].endswith("Reply")}
     answers = {node: reply for node, _, reply in outcome.view["clients"]}

@@ -8,7 +8,6 @@ from typing import (TYPE_CHECKING, Collection, Dict, List, Optional, Sequence,
 
 from ..picture.messages import ROUTINE, Message
 from ..picture.view import MessageView, NodeView, View
-from .cited_label import cited_label
 
 if TYPE_CHECKING:
     from ..scenarios.player import Player
@@ -39,10 +38,10 @@ def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
         mark = marks.pop((number, fate), "dimmed" if named is not None else "")
         messages.append(MessageView(
             link=one.link, name=name, kind=one.kind, fields=one.fields_text,
-            label=cited_label(number, one.label) if mark == "cited"
-            else one.label,
-            late=late, fate=fate, mark=mark,
+            label=one.label, late=late, fate=fate, mark=mark,
             routine=one.label in ROUTINE or late and not one.is_request))
+        if mark == "cited":
+            messages[-1]["frame"] = number
     return messages
 
 

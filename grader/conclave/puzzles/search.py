@@ -100,7 +100,9 @@ def _check_unchanged(puzzle: Puzzle, trial: Trial) -> None:
     """Raises Unavailable unless the trial's code withstands the witness."""
     seen = _play(trial, trial.binary, puzzle.solved_text)
     if seen.is_harmed:
-        raise Unavailable("the witness does its harm even without a change")
+        raise Unavailable(
+            "your code already has this bug, and does the harm even without a "
+            f"change; `make play HARM={puzzle.name}` shows it")
     if seen.has_failed:
         raise Unavailable("a node fails in this puzzle even without a change")
     if not seen.has_opened:

@@ -33,6 +33,7 @@ class Request:
     node: int
     text: str
     words: Sequence[str] = ()  # of a command that was sent as it is
+    verb: str = ""             # "read" or "write", for a ledger
     sent_at: int = 0
     answered_at: int = 0       # 0 while the client waits
     value: Any = None          # the reply
@@ -105,13 +106,13 @@ class Clients:
     def write(self, node: int, value: str, size: int) -> str:
         if not self._profile.has_ledger:
             return self.ask(node, ["SET", _KEY, value.ljust(size, ".")])
-        return self._send(Request(node, f"write {value}"), self._propose,
-                          value, size)
+        return self._send(Request(node, f"write {value}", verb="write"),
+                          self._propose, value, size)
 
     def read(self, node: int) -> str:
         if not self._profile.has_ledger:
             return self.ask(node, ["GET", _KEY])
-        return self._send(Request(node, "read"), self._confirm)
+        return self._send(Request(node, "read", verb="read"), self._confirm)
 
     def snapshot(self, node: int) -> str:
         return self._send(Request(node, "take a snapshot"), self._command,

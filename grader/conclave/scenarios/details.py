@@ -79,7 +79,8 @@ async def _sessions(requests: Sequence[Request], nodes: Sequence[int],
                     ask: Ask) -> Table:
     sequences: Dict[int, Set[int]] = {}  # that the clients have used
     for one in requests:
-        numbers = re.match(r"REQ (\d{1,18}) (\d{1,18}) ", one.text, re.A)
+        numbers = re.match(r"REQ (\d{1,18}) (\d{1,18}) ", " ".join(one.words),
+                           re.A)
         if numbers:
             sequences.setdefault(int(numbers[1]), set()).add(int(numbers[2]))
         elif "SESSION" in one.words[:1] and isinstance(one.value, int):

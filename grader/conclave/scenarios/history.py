@@ -65,8 +65,8 @@ def _stale_reads(requests: Sequence[Request]) -> List[Violation]:
         f"node {write.node} acknowledged '{write.text}' in term "
         f"{write.first_term}; a later read at node {read.node}, in term "
         f"{read.last_term}, returned {read.reply}")
-        for read in answered if read.text == "read"
-        for write in answered if write.text.startswith("write ")
+        for read in answered if read.verb == "read"
+        for write in answered if write.verb == "write"
         and write.answered_at < read.sent_at
         and write.first_term > read.last_term > 0][:1]
 

@@ -81,6 +81,9 @@ def named(word: str) -> str:
     folder = lab_names.find(word, _folders().values())
     if folder:
         return lab_names.name_of(folder)
+    if lab_names.find(word, lab_names.folders_in(_LABS)):
+        raise ValueError(f"the lab {word} has no node of yours to run; use "
+                         "one of: " + ", ".join(names()))
     raise ValueError(f"this kit has no lab {word[:40]!r}; use one of: "
                      + ", ".join(names()))
 

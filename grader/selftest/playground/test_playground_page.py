@@ -4,11 +4,13 @@ import contextlib
 import json
 import pathlib
 import random
+import shutil
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
+import urllib.parse
 
 import access
 from browser import LIMIT_S
@@ -116,6 +118,8 @@ class Playground(unittest.TestCase):
     def test_the_focus_survives_and_shortcuts_can_be_turned_off(self):
         page = self.page
         self.addCleanup(page.run, "localStorage.clear()")
+        page.run("localStorage.clear(); sessionStorage.clear()")  # Undo
+        page.visit(self.address)
         page.press("1", "Enter")
         self.assertTrue(access.has_focus(page, '[data-key="1"]'))
         access.tab_to(page, "#settings")
@@ -131,7 +135,7 @@ class Playground(unittest.TestCase):
         self.assertIn("Node 2: candidate, term 1", access.spoken(page))
         self.assertTrue(access.has_focus(page, '[data-key="2"]'))
         access.tab_to(page, "#undo")
-        page.press("Enter", "Enter")
+        page.press(*["Enter"] * 3)
         self.assertTrue(access.has_focus(page, "#undo[aria-disabled=true]"))
 
     def test_an_alert_is_announced_once(self):
@@ -204,8 +208,72 @@ class Playground(unittest.TestCase):
         page.press("Escape")
         page.tap("#restart", "#hint", "#hint", "#hint")
         self.assertIn("One solution: time out node 1;", page.text("hint-text"))
-        page.tap("#solution", "#next")
-        self.assertEqual(self.roles(), ["candidate", "follower", "follower"])
+        page.tap("#solution")
+        self.assertRegex(page.text("alerts"), "^Goal reached")
+        self.assertNotIn("Saved", page.text("alerts"))
+        self.assertFalse(saved.exists())
+
+        self.assertIn("Not rebuilt", self.edit(VOTES_TWICE))
+        page.tap("#back")
+        self.assertIn("your code already has this bug", page.text("alerts"))
+        self.assertIn("Rebuilt", self.edit(CORRECT))
+        self.assertFalse(saved.exists())
+
+    def test_a_test_saved_from_broken_code_passes_on_correct_code(self):
+        page = self.page
+        page.tap(*menu("puzzle double-vote"))
+        text = page.run("document.all.text.value") + (
+            "timeout 1\ntimeout 3\ncall 1,3>2 RequestVote\nexpect 3 leader\n")
+        self.type_moves(text)
+        page.tap("#save")
+        page.fill("name", "broken")
+        page.tap("#confirm")
+        saved = self.kit / "my-tests/2-election/broken.scenario"
+        self.addCleanup(shutil.rmtree, saved.parent)
+        self.addCleanup(page.tap, "#restart")  # A reload would win again.
+        graded = self.grade("election/broken")
+        self.assertEqual(graded.returncode, 0, graded.stdout)
+
+    def test_a_missing_function_is_named(self):
+        self.assertRegex(
+            self.edit(CORRECT.replace("void election_heard_leader(",
+                                      "void election_herd_leader(")),
+            "election_heard_leader.*skeleton")
+
+    def test_a_reload_keeps_undo_and_unapplied_text(self):
+        page = self.page
+        self.type_moves(TWO_CANDIDATES)
+        page.press("ArrowLeft", "ArrowLeft", "s")
+        self.assertIn("replaced the later ones", page.text("alerts"))
+        page.tap("#edit", "#text")
+        page.do("Input.insertText", text="# a draft")
+        page.visit(self.address)
+        self.assertIn("# a draft", page.run("document.all.text.value"))
+        page.tap("#step", "#undo")
+        self.assertIn("# a draft", page.run("document.all.text.value"))
+        page.tap("#undo")
+        self.assertEqual(page.run("document.all.text.value"), TWO_CANDIDATES)
+
+    def test_a_file_is_followed_and_a_restart_keeps_the_moves(self):
+        page, path = self.page, self.kit / "moves.scenario"
+        path.write_text("lab election\ntimeout 1\n")
+        with served(self.kit, f"SCENARIO={path}") as address:
+            page.visit(address)
+            self.assertEqual(self.roles()[0], "candidate")
+            path.with_suffix(".tmp").write_text("lab election\ntimeout 2\n")
+            path.with_suffix(".tmp").replace(path)
+            page.until("document.all.alerts.textContent.includes('Reloaded')")
+            page.move("3", "timeout")
+        page.tap("#step")
+        self.assertIn("open the new address", page.text("alerts"))
+        port = urllib.parse.urlsplit(address).port
+        with served(self.kit, f"SCENARIO={path}", f"PORT={port}") as again:
+            page.open(address)
+            self.assertIn("has your latest moves",
+                          page.run("document.body.innerText"))
+            page.visit(again)
+            self.assertEqual(self.roles(),
+                             ["follower", "candidate", "candidate"])
 
     def test_a_mistake_keeps_the_text_and_the_cluster(self):
         self.page.move("1", "timeout")
@@ -237,8 +305,9 @@ class Playground(unittest.TestCase):
         page.tap("#confirm")
         self.assertEqual(
             (self.kit / "my-tests/2-election/rival_pair.scenario").read_text(),
-            TWO_CANDIDATES + "".join(
-                f"expect {node} {role} term=1 log=none\n" for node, role
+            TWO_CANDIDATES + "# The states when this was saved. Remove the # "
+            "from each line that must hold.\n" + "".join(
+                f"# expect {node} {role} term=1 log=none\n" for node, role
                 in enumerate(["leader", "follower", "candidate"], 1)))
         name = page.text("alerts").partition("grader/grade ")[2]
         graded = self.grade(name)

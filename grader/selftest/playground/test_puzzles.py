@@ -14,7 +14,6 @@ from dataclasses import replace
 from conclave.bugs import planted
 from conclave.course import discover, raft_rules, tasks
 from conclave.playground import puzzles
-from conclave.playground.cited_label import cited_label
 from conclave.playground.recorder import Outcome
 from conclave.playground.runner import Runner
 from conclave.playground.session import Session
@@ -84,13 +83,14 @@ class OnTheReference(unittest.TestCase):
                          "to node 1 is 'ok'.*to node 1 is 'rejected'")
 
     def test_the_number_of_a_cited_reply_is_no_difference(self):
-        def facts(label):
-            reply = dict(link=(2, 1), name="a", kind="VoteReply", label=label)
+        def facts(label, **more):
+            reply = dict(link=(2, 1), name="a", kind="VoteReply", label=label,
+                         **more)
             view = {"messages": [reply], "clients": []}
             return puzzles._facts(
                 Outcome(0, view, [], "", {1: {}, 2: {}}, {}, {}, []))
 
-        self.assertEqual(facts(cited_label(7, "granted")), facts("granted"))
+        self.assertEqual(facts("granted", frame=7), facts("granted"))
         self.assertNotEqual(facts("refused"), facts("granted"))
 
     def test_a_goal_counts_as_soon_as_the_picture_shows_it(self):
@@ -214,7 +214,7 @@ class OnOtherCode(unittest.TestCase):
     def test_code_that_breaks_the_rule_shows_the_harm_instead(self):
         runner = self.runner(planted.load, "votes-twice")
         puzzle = PUZZLES["double-vote"]
-        with self.assertRaisesRegex(Unavailable, "even without a change"):
+        with self.assertRaisesRegex(Unavailable, "already has this bug"):
             runner.change(puzzle.name)
         self.assertTrue(puzzles.shows_harm(runner, puzzle))
         scenario = parse(puzzle.harm_text)

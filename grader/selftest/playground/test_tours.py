@@ -172,10 +172,10 @@ class Challenges(unittest.TestCase):
                     for step in steps)
                 self.assertRegex(styles, "^--+(good){1,2}$")
                 self.assertTrue(steps[-1]["live"]["puzzle"]["difference"])
-                live = steps[0]["live"]
-                self.assertIn(f"goal {scenario.goal[0]} {live['goal']}",
+                puzzle = steps[0]["live"]["puzzle"]
+                self.assertIn(f"goal {scenario.goal[0]} {puzzle['goal']}",
                               scenario.lines)
-                self.assertIn(f"hint {live['hint']}", scenario.lines)
+                self.assertIn(f"hint {puzzle['hints'][0]}", scenario.lines)
                 correct, = endings(replace(scenario, bug=""))
                 self.assertEqual(alarms(correct), [])
 
@@ -184,10 +184,10 @@ class Challenges(unittest.TestCase):
                          "stall 2\ncall 1>2")
         step = Session(reference()).step(scenario, 5)
         cited, = (one for one in step["messages"] if one["mark"] == "cited")
-        frame, label = cited["label"].split(": ")
-        self.assertEqual((cited["link"], label), ((2, 1), "granted"))
+        frame = f"frame {cited['frame']}"
+        self.assertEqual((cited["link"], cited["label"]), ((2, 1), "granted"))
         self.assertIn(frame, step["alerts"][0][2])
-        self.assertIn(cited["label"], step["picture"])
+        self.assertIn(f"{frame}: granted", step["picture"])
 
     def test_only_the_bug_makes_a_history_wrong(self):
         start = "lab kv\nelect 1 2\nask 1 SESSION\nrun 100\n"

@@ -5,7 +5,7 @@ import { byId } from "./dom.js";
 /**
  * @typedef {{id: number, role: string, log: number[][], syncs: number | null}} RaftNode
  * @typedef {{link: number[], name: string, kind: string, fields: string,
- *   label: string, late: boolean, routine: boolean, fate: string}} Message
+ *   label: string, frame?: number, late: boolean, routine: boolean, fate: string}} Message
  * @typedef {{picture: string, caption: string}} Picture
  * @typedef {{text: string, line?: number, unchanged?: boolean}} Place A scenario, and a
  *   line in it. `unchanged` runs a puzzle's moves without its change.
@@ -65,6 +65,7 @@ import { byId } from "./dom.js";
  * @property {Step[]} [steps]
  * @property {string} [code]
  * @property {string} [text]
+ * @property {number} [line]
  * @property {Record<string, Record<string, Record<string, string>>>} [menu] By lab, kind and title.
  * @property {string | null} [first_tour]
  *
@@ -86,7 +87,8 @@ async function post(action, request) {
   try {
     return await (await fetch(action, { method: "POST", body })).json();
   } catch {
-    return { error: "The playground does not answer. Check the terminal of make play." };
+    return { error: "The playground does not answer. If you have restarted make play, open the "
+      + "new address that it printed. Your moves will be there." };
   }
 }
 

@@ -95,8 +95,10 @@ export function draw(step, isForward) {
   const focused = shapes(":focus")[0]?.dataset.key;
   const isMoving = isForward && !matchMedia("(prefers-reduced-motion)").matches;
   const first = live?.lacks.includes("timeout") ? "send it a command" : "time it out";
+  const advice = stops.length > 1 && !live?.puzzle ? "Click Next to play the moves."
+    : `Click a node to ${first}, and then click its messages.`;
   const caption = live && line === 0 && !live.stuck
-    ? `You are the network, and the clocks are stopped. Click a node to ${first}, and then click its messages.`
+    ? `You are the network, and the clocks are stopped. ${advice}`
     : step.caption;
   const parts = [...step.picture.split("\n"), ...step.parts];
   const film = step.film.map(([text, lines]) => ({ caption: text, picture: lines.map((at) => parts[at]).join("") }));

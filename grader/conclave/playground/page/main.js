@@ -1,10 +1,11 @@
 // The playground's state and controls. A move appends a line to the scenario.
 
-import { fitSwitch, guardFocus, hasShortcuts, setDisabled, shortcutSwitch, textSwitch } from "../../reports/page/access.js";
+import { fitSwitch, guardFocus, hasShortcuts, setChildren, setDisabled, shortcutSwitch, textSwitch } from "../../reports/page/access.js";
 import { ask, setup, stepAt } from "./api.js";
 import { byId, control, dialog, make, shape } from "./dom.js";
 import { addAlert, draw, drawRefusal, positionsOf } from "./draw.js";
 import { advanceFilm, endFilm } from "./film.js";
+import { recall, remember } from "./memory.js";
 import { linkMenu, nodeMenu, partitionMenu, scenarioMenu, sourceMenu } from "./menus.js";
 import { showHint } from "./puzzle.js";
 
@@ -13,13 +14,12 @@ import { showHint } from "./puzzle.js";
 const END = Number.MAX_SAFE_INTEGER;
 const SLOW_MS = 1200;
 
-/** @type {Place} */
-let place = JSON.parse(!setup.steps && sessionStorage.getItem(location.pathname) || "null")
-  ?? { text: setup.text ?? "" };
+const { memory, notice } = recall();
+const { earlier } = memory;
+let { place } = memory.now;
 /** @type {import("./api.js").Step | undefined} Undefined while the code does not build. */
 let step;
-/** @type {Place[]} */
-const earlier = [];
+let isRefused = false; // The page shows an error in place of the latest result.
 let queue = Promise.resolve();
 let pending = 0;
 let timer = 0;
@@ -32,8 +32,31 @@ function enqueue(action) {
   document.body.ariaBusy = String(++pending > 0);
   queue = queue.then(action).catch(reportError).then(() => {
     setDisabled(byId("undo"), earlier.length === 0);
+    keep();
     document.body.ariaBusy = String(--pending > 0);
   });
+}
+
+/** @returns {import("./memory.js").Moment} */
+function moment() {
+  const { value, defaultValue } = control("text");
+  return { place, draft: value === defaultValue ? undefined : value };
+}
+
+function keep() {
+  // Until the first place is shown, the editor does not have the draft.
+  if (control("text").defaultValue || control("text").value) remember({ ...memory, now: moment() });
+}
+
+/**
+ * Shows a place, and any text that had not been applied there.
+ * @param {import("./memory.js").Moment} wanted
+ */
+async function restore({ place: wanted, draft }) {
+  const isShown = await show(wanted);
+  if (isShown || draft !== undefined) control("text").value = draft ?? control("text").defaultValue;
+  if (draft !== undefined && byId("editor").hidden) buttons.edit();
+  return isShown;
 }
 
 /**
@@ -42,6 +65,7 @@ function enqueue(action) {
  */
 async function show(wanted) {
   const reply = await stepAt(wanted);
+  isRefused = "error" in reply;
   if ("error" in reply) {
     runSlowly(false);
     drawRefusal(reply);
@@ -58,7 +82,6 @@ async function show(wanted) {
   const text = step?.live?.puzzle ? step.live.played : wanted.text;
   if (text !== control("text").defaultValue) control("text").value = control("text").defaultValue = text;
   place = { ...wanted, line: step?.line ?? wanted.line };
-  if (!setup.steps) sessionStorage.setItem(location.pathname, JSON.stringify(place));
   return true;
 }
 
@@ -70,15 +93,47 @@ function selectLine(number) {
   control("text").focus();
 }
 
-/** @param {Place} wanted */
+/**
+ * Shows a place, from which Undo leads back. Returns whether it was accepted.
+ * @param {Place} wanted
+ */
 async function change(wanted) {
-  const before = place;
-  if (await show(wanted)) earlier.push(before);
+  const before = moment();
+  if (!await show(wanted)) return false;
+  earlier.push(before.draft === wanted.text ? { place: before.place } : before);
+  return true;
 }
 
 /** @param {string} text */
 function move(text) {
-  if (text) enqueue(() => step?.live && change({ ...place, text: `${step.live.played}${text}\n`, line: END }));
+  if (!text) return;
+  enqueue(async () => {
+    if (!step?.live) return;
+    const { played, positions } = step.live;
+    // A tour or a puzzle invites the user to take over.
+    const hasLaterMoves = !step.title && step.line < positions[positions.length - 1];
+    if (await change({ ...place, text: `${played}${text}\n`, line: END }) && hasLaterMoves) {
+      addAlert(["", "Replaced", "This move has replaced the later ones. Undo brings them back."]);
+    }
+  });
+}
+
+/** @param {Place} start The scenario that make play has opened; its file may have changed. */
+async function followFile(start) {
+  if (start.text === memory.start) return;
+  memory.start = start.text;
+  if (await change(start)) addAlert(["", "Reloaded", "The scenario's file has changed."]);
+}
+
+async function rerun() {
+  // A puzzle's search would compete with the check of the saved file.
+  if (step?.live?.puzzle?.change && !isRefused) {
+    setChildren(byId("alerts"), []);
+    addAlert(["note", "Not rebuilt", "This is still your earlier code. Your next click runs the new code."]);
+    return;
+  }
+  dialog("menu").close();
+  if (await show(place) && step) addAlert(["", "Rebuilt", "The same moves ran on the new build."]);
 }
 
 /** @param {(step: import("./api.js").Step) => number | undefined} choose */
@@ -110,9 +165,12 @@ async function openMenu(key) {
   move(await (key.includes(">") ? linkMenu(anchor, step, key) : nodeMenu(anchor, step, Number(key))));
 }
 
-/** @param {(puzzle: import("./api.js").Puzzle) => string} choose */
-function openFromPuzzle(choose) {
-  enqueue(() => step?.live?.puzzle && change({ text: choose(step.live.puzzle) }));
+/**
+ * @param {(puzzle: import("./api.js").Puzzle) => string} choose
+ * @param {number} [line]
+ */
+function openFromPuzzle(choose, line) {
+  enqueue(() => step?.live?.puzzle && change({ text: choose(step.live.puzzle), line }));
 }
 
 /** @param {Event} event */
@@ -124,7 +182,7 @@ const buttons = {
   back: () => goTo(({ stops, line }) => stops.filter((stop) => stop < line).pop()),
   next: () => advanceFilm() || goTo(({ stops, line }) => stops.find((stop) => stop > line)),
   step: () => move("step"),
-  undo: () => enqueue(async () => earlier.length && await show(earlier[earlier.length - 1]) && earlier.pop()),
+  undo: () => enqueue(async () => earlier.length && await restore(earlier[earlier.length - 1]) && earlier.pop()),
   partition: async () => step && move(await partitionMenu(step)),
   heal: () => move("heal"),
   apply: () => enqueue(() => change({ text: control("text").value, line: END })),
@@ -135,7 +193,7 @@ const buttons = {
   settings: () => dialog("setting-list").showModal(),
   hint: showHint,
   restart: () => openFromPuzzle(({ start }) => start),
-  solution: () => openFromPuzzle(({ solution }) => solution),
+  solution: () => openFromPuzzle(({ solution }) => solution, END),
   "next-puzzle": () => openFromPuzzle(({ next }) => next),
   compare: () => enqueue(() => show({
     ...place, unchanged: !place.unchanged, line: step?.live?.puzzle?.parts_at || place.line })),
@@ -145,7 +203,6 @@ const buttons = {
     byId("editor").scrollIntoView({ block: "nearest" });
   },
   save() {
-    control("expect").checked = !step?.alerts?.length;
     byId("save-error").textContent = "";
     dialog("saving").showModal();
   },
@@ -232,11 +289,15 @@ const shortFrame = matchMedia("(max-height: 360px)");
 shortFrame.onchange = chooseLayout;
 chooseLayout();
 if (!setup.steps) {
-  new EventSource("events").onmessage = ({ data }) => data === "edited" && enqueue(async () => {
-    // A puzzle's search would compete with the check of the saved file.
-    if (step?.live?.puzzle?.change) return;
-    dialog("menu").close();
-    if (await show(place) && step) addAlert(["", "Rebuilt", "The same moves ran on your new code."]);
-  });
+  control("text").oninput = keep;
+  new EventSource("events").onmessage = ({ data }) => {
+    /** @type {{start: Place, is_edited?: boolean}} */
+    const news = JSON.parse(data);
+    enqueue(() => news.is_edited ? rerun() : followFile(news.start));
+  };
 }
-enqueue(() => show(place));
+enqueue(async () => {
+  // Remembered moves that cannot run now stay in the editor.
+  if (!await restore(memory.now)) control("text").value ||= place.text;
+  if (notice) addAlert(["", "Kept", notice]);
+});

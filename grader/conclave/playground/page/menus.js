@@ -127,9 +127,9 @@ export function linkMenu(anchor, step, link) {
   const list = (/** @type {boolean} */ isFolded) => step.messages
     .filter((one) => one.link.join(">") === link && (one.late && one.routine) === isFolded).reverse()
     .sort((one, other) => Number(one.routine) - Number(other.routine) || Number(one.late) - Number(other.late))
-    .map(({ kind, label, late, fields, name, fate }) => make("section", {},
+    .map(({ kind, label, frame, late, fields, name, fate }) => make("section", {},
       make("b", {}, kind, label === kind ? "" : `: ${label}`, !name ? ` (${fate})` : late ? " (late)" : ""),
-      make("p", {}, fields),
+      make("p", {}, frame ? `frame ${frame} · ` : "", fields),
       make("div", { className: "buttons live", hidden: !name }, ...["Deliver", "Drop", "Duplicate"].map(
         (verb) => choice(verb, `${verb.toLowerCase()} ${name}`)))));
   const [parts, late] = [list(false), list(true)];
