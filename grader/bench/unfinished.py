@@ -181,9 +181,10 @@ def _facts(case: Case) -> Dict[str, bool]:
     suspects = suspects or re.findall(r"\.c:\d+ in (\w+)\(\)", screen)
     facts = {
         "JSON agrees": named == case["next"].get("name", ""),
-        "called well": not re.search(
+        "full report": bool(re.search(
             r"(?m)^(FAILED|CRASHED|TIMEOUT)|fails its check|passed before",
-            screen)}
+            screen)),
+        "short report": "\nFirst failed test: " in screen}
     if not case["steps"]:
         facts[f"in {MAX_LINES} lines"] = screen.count("\n") <= MAX_LINES
         return facts

@@ -17,7 +17,7 @@ from .engine import points
 from .engine.build import Build
 from .engine.grading import Grading
 from .engine.order import Order
-from .explain import diagnose, examining, telling
+from .explain import examining, telling
 from .explain.memory_tasks import MemoryTasks
 from .locate.locating import Guide, Located, locate
 from .locate.workspace import Workspace
@@ -37,8 +37,8 @@ def grade(grading: Grading, report: Report, guide: Guide = Guide(),
     if order.is_for_learn:  # It has its own route, and waits for no replay.
         route = Guide()
         report.results(locate(examined, route, workspace))
-    explained = diagnose.by_replays(examined, build, memory.check,
-                                    guide.changed, report.live)
+    explained = examining.explain(examined, build, guide, memory.check,
+                                  report.live)
     explained = grading.stamped(_with_findings(explained, build))
     located = locate(explained, route, workspace)
     _publish(located, order, report)

@@ -83,5 +83,5 @@ def _own_or_all(step: Task, proofs: List[Test], steps: Mapping[str, Task]
                 ) -> List[Test]:
     """The new tests of which one must pass before `step` pays."""
     own = [test for test in proofs if steps[test.name] == step]
-    scripted = [test for test in own if not test._is_generated]
+    scripted = [test for test in own if not test._has_variants]
     return own if len(scripted) > 1 else proofs

@@ -34,7 +34,7 @@ def plan(
     order: Order, submission: Submission, given: Collection[str] = ()
 ) -> List[LabPlan]:
     """A lab that is not started runs no test. If no lab is started, the first
-    test that the student must pass runs anyway, to show where to begin."""
+    test that the student must pass may run, to show where to begin."""
     planner = _Planner(order, submission, given)
     started = [
         course.lab.name
@@ -42,7 +42,7 @@ def plan(
         if planner.is_started(course.lab)
     ]
     first = None
-    if not started:
+    if not started and order.tries_skeleton:
         first = min(
             order.courses,
             key=lambda course: reference.is_supplied(

@@ -1,7 +1,4 @@
-"""Finds the failure that a grade reports, and what can be said of it at once.
-
-The slower part of the explanation is diagnose.by_replays().
-"""
+"""The two halves of the stage. `make learn` shows a verdict between them."""
 
 from __future__ import annotations
 
@@ -12,12 +9,13 @@ from typing import Callable
 from ..course.results import Grade, LabResult
 from ..engine import policy
 from ..engine.build import Build
-from . import diagnose, telling
+from . import diagnose, frontier, telling
 from .student import Student
 
 
 def examine(grade: Grade, build: Build, student: Student,
             live: Callable[[str], None]) -> Grade:
+    """Finds the failure to report, and what can be said of it at once."""
     grade = replace(grade, labs=[_assessed(lab, build, student)
                                  for lab in grade.labs])
     may_run = policy.kind_of(build.order).allows(policy.Feature.EXTRA_RUNS)
@@ -25,19 +23,23 @@ def examine(grade: Grade, build: Build, student: Student,
         with contextlib.suppress(KeyboardInterrupt):  # The report follows.
             grade = _with_checks(grade, build, student, live)
             grade = _with_shorter_failure(grade, build, live)
-    if (grade.stopped or grade.interrupted) and not telling.reported(grade):
-        # Tests of written steps may not have run.
-        grade = replace(grade, labs=[student.assess(lab, is_final=False)
-                                     for lab in grade.labs])
     return diagnose.from_sources(grade, build)
+
+
+def explain(grade: Grade, build: Build, student: Student,
+            check: diagnose.Check, live: Callable[[str], None]) -> Grade:
+    """Replays tests to find that failure's cause."""
+    grade = diagnose.by_replays(grade, build, check, student.changed, live)
+    return replace(grade, labs=list(map(frontier.settle, grade.labs)))
 
 
 def _assessed(lab: LabResult, build: Build, student: Student) -> LabResult:
     if not any(map(telling.did_fail, lab.runs[0].tests + lab.counted.tests)):
         return lab
     from . import suspects  # A passing test does not need it.
-    return student.assess(
-        replace(lab, stub_steps=suspects.stub_steps(lab, build.builder)))
+    return frontier.assess(
+        replace(lab, stub_steps=suspects.stub_steps(lab, build.builder)),
+        student)
 
 
 def _with_checks(grade: Grade, build: Build, student: Student,
@@ -46,7 +48,7 @@ def _with_checks(grade: Grade, build: Build, student: Student,
     labs = list(grade.labs)
     for at, lab in enumerate(labs):
         has_failed = any(map(telling.did_fail, lab.counted.tests))
-        is_whole = student.is_local and lab.name in student.whole_labs
+        is_whole = student.is_local and student.work(lab.name) is not None
         # `make learn` must answer at once.
         if lab.is_begun and not lab.counted.compile_errors and \
                 (has_failed or is_whole) and not build.order.is_for_learn:

@@ -86,13 +86,6 @@ def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]
     return found
 
 
-def is_due(lab: LabResult, check: Test) -> bool:
-    """Whether a check belongs to a required step that is written."""
-    step = tasks.step_of(assignment(lab).parent, check)
-    return step in telling.required_steps(lab) and \
-        step.label not in lab.unwritten_steps
-
-
 def first_failing(trials: Sequence[Trial], _past: Optional[str] = None
                   ) -> Optional[TestResult]:
     """The first failure of these tests that did not come across that rule."""
@@ -110,21 +103,25 @@ def first_failing(trials: Sequence[Trial], _past: Optional[str] = None
 
 
 def failed_check(lab: LabResult, failure: TestResult, trials: Sequence[Trial]
-                 ) -> Optional[TestResult]:
-    """The first failing check that yields to no other test; see telling.py."""
+                 ) -> Tuple[Optional[TestResult], str]:
+    """The first failing check that yields to no other test (see telling.py),
+    and the rule that an earlier check only came across, or ""."""
     by_name = {trial.spec.name: trial for trial in trials}
     earlier = [by_name[check.name] for check in earlier_checks(
         lab, failure, [trial.spec for trial in trials])]
     first = first_failing(earlier)
     rule = telling.came_across(first or failure)
     if not rule:
-        return first
+        return first, ""
+    directory = assignment(lab).parent
     about = [trial for trial in trials
              if rule in trial.spec.about + trial.spec.explains
-             and (is_due(lab, trial.spec) or not lab.unwritten_steps)]
+             and telling.is_written(lab, tasks.step_of(directory, trial.spec))]
     other = first_failing(earlier + about if first else about, rule)
     tests = [other, *lab.counted.tests] if other else lab.counted.tests
-    return other if rule in telling.explained_rules(lab, tests) else first
+    if rule not in telling.explained_rules(lab, tests):
+        return first, ""
+    return other, rule if first else ""
 
 
 def verdicts(trials: Sequence[Trial], max_failures: int) -> List[bool]:

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Callable, Optional
+from typing import Callable, List, Optional, Sequence
 
 from ..common import switches
+from ..course import tasks
 from ..course.discover import Course, test_id
-from ..course.results import LabResult
+from ..course.results import LabResult, Work
 from ..course.spec import EXPLORATION, SIM
 from ..engine import lab_plan
 from ..engine.build import Build
 from ..engine.new_trials import Node
-from . import extra_runs, telling
+from ..engine.trial import Trial
+from . import extra_runs, frontier, telling
 from .student import Student
 
 
@@ -31,30 +33,41 @@ def run(lab: LabResult, build: Build, student: Student,
               in lab_plan.tests_of(build.order, Course(course.lab, checks))}
     scripted = [trial for trial in trials.values()
                 if trial.spec.kind != EXPLORATION]
-    lab = student.assess(lab, is_final=False)
-    failure = telling.most_telling(lab)
+    randomized = [trial for trial in trials.values()
+                  if trial.spec.kind == EXPLORATION]
+    is_whole = not was_stopped and student.work(lab.name) is not None
+    lab = frontier.assess(lab, student)
+    failure = frontier.test_of(lab) if lab.frontier \
+        else telling.most_telling(lab)
     if failure and failure.counts:
-        lab = replace(
-            lab.with_failed_check(
-                extra_runs.failed_check(lab, failure, scripted)),
-            is_checked=not was_stopped and lab.name in student.whole_labs)
+        check, rule = extra_runs.failed_check(lab, failure, scripted)
+        lab = replace(lab.with_failed_check(check), crossed_rule=rule,
+                      is_checked=is_whole)
     elif not any(map(telling.did_fail, lab.counted.tests)):
         # Full points must not hide a step that fails.
-        failed = extra_runs.first_failing([
-            trial for trial in scripted if extra_runs.is_due(lab, trial.spec)])
-        lab = replace(lab.with_failed_check(failed),
-                      is_checked=failed is not None)
-    lab = student.assess(lab)
-    if lab.is_checked and telling.most_telling(lab) is None:
-        # The steps pass only if their randomized checks pass too.
-        failed = extra_runs.first_failing([
-            trial for trial in trials.values() if trial not in scripted
-            and extra_runs.is_due(lab, trial.spec)])
-        if failed:
-            lab = student.assess(lab.with_failed_check(failed))
+        check = extra_runs.first_failing(_in_order(lab, scripted, None))
+        lab = replace(lab.with_failed_check(check),
+                      is_checked=check is not None)
+    lab = frontier.assess(lab, student)
+    if lab.frontier and lab.is_checked:
+        due = _in_order(lab, randomized, frontier.step_of(lab))
+        if lab.frontier.work is Work.EDITED:  # They would find the same bug.
+            lab = replace(lab, has_unrun_checks=bool(due))
+        elif check := extra_runs.first_failing(due):
+            lab = replace(lab.with_failed_check(check), crossed_rule="")
+        lab = frontier.assess(lab, student)
     if lab.counted.failed_check:
         build.trials.append(trials[lab.counted.failed_check.name])
     return lab
+
+
+def _in_order(lab: LabResult, trials: Sequence[Trial],
+              end: Optional[tasks.Task]) -> List[Trial]:
+    """Those of the required steps before `end`."""
+    directory = telling.assignment(lab).parent
+    return [trial for step in telling.required_steps(lab)
+            if end is None or step.line < end.line for trial in trials
+            if tasks.step_of(directory, trial.spec) == step]
 
 
 def _simulated_node(lab: LabResult, build: Build) -> Optional[Node]:

@@ -2,10 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Collection
+from dataclasses import dataclass, field
+from typing import Collection, Mapping, Optional
 
-from ..course.results import LabResult
-from ..course.spec import Lab
+from ..course.results import LabResult, Work
+
+
+@dataclass(frozen=True)
+class LabWork:
+    """What a lab's code and history show. Steps are given by their labels."""
+
+    # A step has only stubs, or the history ends inside the lab.
+    is_unfinished: bool = False
+    by_step: Mapping[str, Work] = field(default_factory=dict)
+    with_new_code: Collection[str] = ()
+    skipped: Collection[str] = ()
 
 
 class Student:
@@ -13,16 +24,12 @@ class Student:
     history."""
 
     is_local = False  # The student runs the grade, and sees all of its tests.
-    whole_labs: Collection[str] = ()  # A named test is always explained.
+    is_verbose = False  # The frontier's failure is always explained in full.
 
-    def is_unfinished(self, lab: Lab) -> bool:
-        """Whether the failures of a lab's later steps may be left out."""
-        return False
-
-    def assess(self, lab: LabResult, is_final: bool = True) -> LabResult:
-        """Finds the steps that are not begun, and if `is_final`, marks their
-        failed tests."""
-        return lab
+    def work(self, lab: str) -> Optional[LabWork]:
+        """None unless the whole lab is graded. A test that the student has
+        named is always explained."""
+        return None
 
     def changed(self, lab: LabResult) -> Collection[str]:
         """The functions that were edited since the last "Done"."""

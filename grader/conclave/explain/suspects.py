@@ -85,11 +85,11 @@ def _measure(lab: LabResult, failure: TestResult, builder: Builder,
         _replay(test, simulated[test.name]) if test.name in simulated else None
         for test in (failure, *(one for one in run.with_check
                                 if one.name != failure.name
-                                and not one.unwritten)))
+                                and not (one.unwritten and lab.stub_steps))))
     sample = _sample([one for one in others if one])
     passed = {one.name for one in run.tests if one.passed}
     # Early in a lab few tests can pass, but there is also little code.
-    is_early = bool(lab.stub_steps or lab.unwritten_steps)
+    is_early = bool(lab.stub_steps or lab.waiting_steps)
     if first is None or not is_early and \
             sum(one.test in passed for one in sample) < MIN_PASSING:
         return None

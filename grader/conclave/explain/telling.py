@@ -3,7 +3,8 @@
 It is one of the earliest failing step, also a check without points. Official
 feedback explains lost points, so there a failure that withholds the share for
 safety comes first.
-A test that only came across a violation yields to a failed test of that rule.
+A test that only came across a violation counts for that rule's step, if the
+step is written and one of its tests of that rule has failed.
 
 Among a step's failures, a crash comes first, because it names its line. A test
 that checks the cause of other failures comes before its symptoms (symptom_of).
@@ -47,16 +48,23 @@ def most_telling(lab: LabResult, safety_first: bool = False
 def is_problem(lab: LabResult, test: TestResult) -> bool:
     """Whether a test has failed in a step that is written. In an unfinished
     lab, any unwritten step can excuse a violation, so that counts too."""
-    is_unfinished = bool(lab.unwritten_steps or lab.stub_steps)
+    is_unfinished = bool(lab.open_steps or lab.stub_steps)
     return test.was_run and not test.unwritten and (
         did_fail(test) or test.excused and is_unfinished)
+
+
+def check_of(lab: LabResult, test: TestResult) -> Optional[tasks.Task]:
+    """The last step that a test needs."""
+    return tasks.checked_by(assignment(lab).parent, test.name, test.part,
+                            test.step)
 
 
 def public_failures(lab: LabResult) -> List[TestResult]:
     """The public tests that ran, and pass in no run."""
     passed = {test.name for run in lab.runs for test in run.tests
               if test.passed}
-    built = (run.with_check for run in lab.runs if not run.compile_errors
+    built = (run.with_check for run in (lab.counted, *lab.runs)
+             if not run.compile_errors
              and any(test.was_run for test in run.tests))
     return [test for test in next(built, []) if test.was_run and test.counts
             and not test.hidden and test.name not in passed]
@@ -68,10 +76,13 @@ def required_steps(lab: LabResult) -> List[tasks.Task]:
             and step.label not in (*lab.unchecked_steps, *lab.skipped_steps)]
 
 
-def is_ahead(lab: LabResult, name: str, part: str, step: str) -> bool:
-    """Whether a test needs a step that is not begun."""
-    task = tasks.checked_by(assignment(lab).parent, name, part, step)
-    return task is not None and task.label in lab.unwritten_steps
+def is_written(lab: LabResult, step: Optional[tasks.Task]) -> bool:
+    """Whether nothing suggests that a step is not begun."""
+    if step is None:
+        return True
+    place = tasks.of_lab(assignment(lab).parent).index(step)
+    return place not in lab.stub_steps and \
+        step.label not in (*lab.open_steps, *lab.skipped_steps)
 
 
 def came_across(test: TestResult) -> str:
@@ -82,14 +93,14 @@ def came_across(test: TestResult) -> str:
 
 
 def explained_rules(lab: LabResult, tests: Sequence[TestResult]) -> Set[str]:
-    """The violated rules that these tests of written steps are about."""
-    rules = set()
-    for test in filter(did_fail, tests):
-        rule = test.headline.broken or test.violated
-        step = tasks.positions(assignment(lab), test.name, test.part)[1]
-        if rule in test.rules and step not in lab.stub_steps and \
-                not is_ahead(lab, test.name, test.part, test.step):
-            rules.add(rule)
+    """The rules that failed tests of written steps are about. A test that has
+    violated a rule says nothing about its other rules."""
+    rules: Set[str] = set()
+    for test in tests:
+        if test.was_run and did_fail(test) and \
+                is_written(lab, check_of(lab, test)):
+            violated = test.headline.broken or test.violated
+            rules.update(rule for rule in test.rules if violated in ("", rule))
     return rules
 
 

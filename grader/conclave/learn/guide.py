@@ -8,8 +8,8 @@ from __future__ import annotations
 import contextlib
 import pathlib
 from dataclasses import dataclass, field, replace
-from typing import (TYPE_CHECKING, Callable, Collection, Dict, List, Optional,
-                    Sequence, Set, Tuple)
+from typing import (TYPE_CHECKING, Callable, Collection, Dict, List, Mapping,
+                    Optional, Sequence, Set, Tuple)
 
 from basics import step_names
 
@@ -18,13 +18,14 @@ from ..course import tasks
 from ..course.course_file import CourseFile
 from ..course.discover import Course, stages_of, test_id
 from ..course.results import OWN, Grade, LabResult, TestResult
-from ..course.spec import HUNTING, Lab
+from ..course.spec import HUNTING
 from ..course.steps import Step
 from ..course.tasks import Task
 from ..explain import telling
+from ..explain.student import LabWork
 from ..reports.layout import Part
 from ..locate.locating import Guide, Place
-from . import unwritten
+from . import work_signs
 from .code import LabCode
 
 if TYPE_CHECKING:  # A passing grade must not wait for these to load.
@@ -41,9 +42,12 @@ class StudentGuide(Guide):
     # Returns the labs with all of their tests. None: there is no route.
     courses: Optional[Callable[[], Sequence[Course]]] = None
     is_local: bool = False  # If not, only the code is read.
-    whole_labs: Collection[str] = ()
+    # The labs of which all tests are graded, with their directories.
+    whole_labs: Mapping[str, str] = field(default_factory=dict)
+    is_verbose: bool = False
     show_progress: Callable[[str], None] = field(default=print)
     by_lab: Dict[str, Progress] = field(default_factory=dict)
+    _work: Dict[str, Optional[LabWork]] = field(default_factory=dict)
 
     def _progress(self, lab: str = "") -> Progress:
         """With `lab` on the route in any case."""
@@ -53,57 +57,25 @@ class StudentGuide(Guide):
                                         lab)
         return self.by_lab[lab]
 
-    def assess(self, lab: LabResult, is_final: bool = True) -> LabResult:
-        if lab.name not in self.whole_labs or any(
-                run.build_log for run in lab.runs):
-            return lab
-        try:
-            return self._assess(lab, is_final)
-        except Exception:
-            if self.is_local:  # No upload may lose its grade for this advice.
-                raise
-            return lab
+    def work(self, lab: str) -> Optional[LabWork]:
+        if lab not in self._work:
+            try:
+                self._work[lab] = self._read_work(lab)
+            except Exception:
+                if self.is_local:  # No upload may lose its grade for advice.
+                    raise
+                self._work[lab] = None
+        return self._work[lab]
 
-    def _assess(self, lab: LabResult, is_final: bool) -> LabResult:
-        code = LabCode(self.root, self.submission / lab.folder)
-        signs, untouched = set(), set()
-        for task in tasks.of_lab(self.root / "labs" / lab.folder):
-            if code.has_edited(task.new_code):
-                signs.add(task.id)
-            elif code.has_only_stubs(task.new_code):
-                untouched.add(task.id)
-        if self.is_local and lab.is_begun:
-            from . import recent_edits
-            progress = self._progress(lab.name)
-            steps = [step for step in progress.steps if step.lab == lab.name]
-            signs.update(step.id for step in steps
-                         if step.task.code and progress.is_started(step))
-            untouched.update(recent_edits.untouched(progress, steps, signs))
-            lab = replace(lab, skipped_steps=[
-                step.task.label for step in steps
-                if step.id in progress.skipped - signs])
-        return unwritten.assess(lab, signs, untouched, is_final)
-
-    def is_unfinished(self, lab: Lab) -> bool:
-        """Whether a step has only stubs, or the history ends in the lab."""
-        if lab.name not in self.whole_labs:
-            return False
-        steps = [task for task in tasks.of_lab(self.root / "labs" / lab.folder)
-                 if task.code and not task.optional]
-        try:
-            code = LabCode(self.root, self.submission / lab.folder)
-            if not code.is_started or any(code.has_only_stubs(task.new_code)
-                                          for task in steps):
-                return True
-        except Exception:
-            if self.is_local:
-                raise
-        if not (self.is_local and steps):
-            return False
-        from .history import History
-        done = History(self._progress(lab.name)).done_steps()
-        return steps[-1].id not in done and any(
-            task.id in done for task in steps)
+    def _read_work(self, lab: str) -> Optional[LabWork]:
+        if lab not in self.whole_labs:
+            return None
+        folder = self.whole_labs[lab]
+        code = LabCode(self.root, self.submission / folder)
+        has_history = self.is_local and code.is_started
+        return work_signs.of_lab(tasks.of_lab(self.root / "labs" / folder),
+                                 code,
+                                 self._progress(lab) if has_history else None)
 
     def changed(self, lab: LabResult) -> Collection[str]:
         if not self.is_local:
@@ -136,6 +108,22 @@ class StudentGuide(Guide):
             command=f"{progress.command} TASK={step.name}",
             reason=f"{failed.name} passed before your latest changes, which "
                    f"include the code of {step.name}.")
+
+    def passes(self, step: Task) -> bool:
+        if not self.is_local:
+            return False
+        from . import check
+        progress = self._progress(step.lab)
+        own = next((other for other in progress.steps if other.id == step.id),
+                   None)
+        if own is None:
+            return False
+        if not progress.is_checked(own) and switches.is_on(switches.SUSPECTS):
+            with contextlib.suppress(KeyboardInterrupt):  # The report follows.
+                self.show_progress(f"checking {step.name}")
+                progress.record(check.run(self.root, self.submission, [
+                    step.id, "--world=sim", "--no-memory-checks"]).passed)
+        return progress.is_checked(own) and bool(progress.verdict(own).passed)
 
     def below(self, lab: LabResult, step: Optional[Task],
               failure: Optional[TestResult], checked: Collection[str] = ()
@@ -242,7 +230,7 @@ class StudentGuide(Guide):
                 task = tasks.step_of(directory, test)
                 if task is None:
                     continue
-                if lab and task.label in lab.unwritten_steps:
+                if lab and task.label in lab.waiting_steps:
                     incomplete.add(task.id)
                 elif test_id(course.lab, test) in passed or lab and \
                         lab.is_checked and task in telling.required_steps(lab):

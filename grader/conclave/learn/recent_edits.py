@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import contextlib
-from typing import Collection, Dict, List, NamedTuple, Optional, Sequence, Set
+from typing import (Collection, Dict, List, Mapping, NamedTuple, Optional,
+                    Sequence, Set)
 
 from basics import step_names
 
@@ -24,6 +25,8 @@ class Edits(NamedTuple):
     functions: Sequence[str] = ()
     text: str = ""
     done: str = ""  # that step's id
+    # The functions, by the directory of each lab that has changed.
+    by_lab: Mapping[str, Sequence[str]] = {}
 
 
 def since_done(progress: Progress, history: History, step: Step) -> Edits:
@@ -35,10 +38,14 @@ def since_done(progress: Progress, history: History, step: Step) -> Edits:
             labs = short_path(progress.submission)
             names = [name for change in changes
                      for name in change.functions or [f"{labs}/{change.name}"]]
+            by_lab: Dict[str, List[str]] = {}
+            for change in changes:
+                by_lab.setdefault(change.name.partition("/")[0], []).extend(
+                    change.functions)
             return Edits(
                 [name for change in changes for name in change.functions],
                 f"since {step_names.shown(last.step)} was done: "
-                + short_list(names, _MAX_CHANGED), last.step)
+                + short_list(names, _MAX_CHANGED), last.step, by_lab)
     return Edits()
 
 
@@ -53,7 +60,9 @@ def latest(progress: Progress, folder: str) -> Edits:
 
 
 def has_passed(progress: Progress, step: Step) -> bool:
+    """A later checkpoint says nothing about a step that was skipped."""
     return progress.verdict(step).has_ever_passed or \
+        step.id not in progress.ever_skipped and \
         History(progress).has_reached(step)
 
 
@@ -98,57 +107,9 @@ def _functions(progress: Progress, step: Step) -> Set[str]:
     return set(found)
 
 
-def untouched(progress: Progress, steps: Sequence[Step], begun: Collection[str]
-              ) -> List[str]:
-    """The step of a lab that follows those that are `begun`, if the history or
-    the route shows that the student has not come to it."""
-    later: List[Step] = []
-    for step in steps:
-        later = [] if step.id in begun else [*later, step]
-    history = History(progress)
-    written = steps[:len(steps) - len(later)]
-    with contextlib.suppress(OSError):
-        return [step.id for step in later if step.task.code and (
-            _is_just_reached(progress, history, step)
-            or _is_far_ahead(progress, history, step, written))]
-    return []
-
-
-def _is_just_reached(progress: Progress, history: History, step: Step) -> bool:
-    """Whether the last edit was made for the previous step, which is done. A
-    single checkpoint proves nothing, because it may hold later steps' code."""
-    earlier = progress.steps[:progress.steps.index(step)]
-    with_code = [at for at, other in enumerate(earlier) if other.task.code]
-    if len(with_code) < 2:
-        return False
-    start, previous = with_code[-2:]
-    saved = history.store.intact()
-    after = {other.id for other in earlier[previous:]}
-    done = [point for point in saved if point.is_done and point.step in after]
-    if not done or history.edited(done[-1], step.folder):
-        return False
-    before = {other.id for other in earlier[start:previous + 1]}
-    return any(history.edited(point, earlier[previous].folder)
-               for point in saved if point.step in before)
-
-
-def _is_far_ahead(progress: Progress, history: History, step: Step,
-                  written: Sequence[Step]) -> bool:
-    """Whether the route leaves the lab before this step, for steps that are
-    not written, and its functions are as they were at the last "Done"."""
-    stretch = progress.stretch(step)
-    if not written or step is not stretch[0]:
-        return False
-    unwritten = next((
-        at for at, other in enumerate(progress.steps)
-        if other.lab != step.lab and other.id not in progress.skipped
-        and not progress.verdict(other).passed
-        and (progress.is_unwritten(other)
-             or not progress.code(other.folder).is_started)), -1)
-    index = progress.steps.index
-    if not index(written[-1]) < unwritten < index(step):
-        return False
-    done = [point for point in history.store.intact() if point.is_done][-1:]
-    own = _functions(progress, step)
-    return any(own.isdisjoint(history.edited(point, step.folder))
-               for point in done)
+def may_be_for(progress: Progress, edited: Collection[str], step: Step
+               ) -> bool:
+    """Whether one of these functions is not merely one of other steps."""
+    others = {name for other in progress.of_lab(step)
+              for _, name in other.task.code} - _functions(progress, step)
+    return not others.issuperset(edited)

@@ -14,18 +14,13 @@ from ..course import discover, tasks
 from ..course.results import LabResult, TestResult
 from ..course.tasks import Task
 from ..observed.votes import VOTE_RULES, VOTING_LAB
-from ..explain import telling
+from ..explain import frontier, telling
+from ..explain.telling import check_of
 
 
 class Lead(NamedTuple):
     step: Task
     reason: str  # a sentence
-
-
-def check_of(lab: LabResult, test: TestResult) -> Optional[Task]:
-    """The last step that a test needs."""
-    return tasks.checked_by(telling.assignment(lab).parent, test.name,
-                            test.part, test.step)
 
 
 def step_of(lab: LabResult, test: TestResult) -> Optional[Task]:
@@ -52,8 +47,10 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
     results = _results_by_step(lab, test.stack)
     needed = [other for other in steps[:steps.index(check)]
               if other.label not in lab.unchecked_steps] + [check]
+    passing = [other for other in needed[:-1] if other != step
+               and all(results.get(other, [lab.is_checked]))]
     unproven = [other for other in _after_last_written(lab, steps)
-                if other in needed[:-1]
+                if other in needed[:-1] and not lab.is_checked
                 and not all(results.get(other, [False]))]
     for other in unproven:
         if steps.index(other) in lab.stub_steps:
@@ -63,14 +60,22 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
         step not in tasks.owners(telling.assignment(lab).parent, test.name)
     if is_general and test.evidence.functions:
         on_rule = _steps_about(lab.folder, {test.headline.broken})
-        for some in [other for other in needed if other in on_rule], needed:
+        # A test that only violated a rule counts for that rule's steps.
+        if telling.came_across(test):
+            passing = [other for other in passing if other not in on_rule]
+        failing = [other for other in needed if other not in passing]
+        for some in [other for other in failing if other in on_rule], failing:
             if lead := _by_function(test, some[::-1]):
                 return lead
+        if not step.code and (lead := _by_function(test, passing[::-1])):
+            return Lead(step, f"{lead.reason} Only tests of later steps fail.")
     if covers_many_steps(lab, test):
         return None
     if step != check:
         return Lead(step, f"This test is about {step.name}, although it "
                           "needs later steps too.")
+    if lab.frontier and lab.frontier.step == step.label:
+        return Lead(step, frontier_sentence(lab))
     earlier = [passed for other in needed[:-1]
                for passed in results.get(other, ())]
     if (lab.is_checked or set(results) - {check}) and all(earlier):
@@ -78,6 +83,22 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
         return Lead(step,
                     f"{step.name} is the first step with a failed {kind}.")
     return Lead(step, f"This test belongs to {step.name}.")
+
+
+def frontier_sentence(lab: LabResult) -> str:
+    """It is true whether or not the frontier is begun."""
+    assert lab.frontier
+    name, passed = frontier.step_of(lab).name, lab.frontier.passed
+    if rule := lab.frontier.violated_earlier:
+        return (f"{name} does not pass, and a test of an earlier step fails "
+                f"only by violating {rule}.")
+    if passed:
+        steps = "1 step passes" if passed == 1 else f"{passed} steps pass"
+        return f"{steps}, and {name} is the first that does not."
+    if lab.is_checked:
+        return f"{name} is the first step with a failed test."
+    return (f"{name} is the first step with a failed test, but not all "
+            "checks were run.")
 
 
 def covers_many_steps(lab: LabResult, test: TestResult) -> bool:

@@ -10,9 +10,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Collection, Dict, List, Optional, Sequence
 
-from ..course.results import Grade, LabResult, TestResult
+from ..course.results import Grade, LabResult, TestResult, Work
 from ..course.tasks import Task
-from ..explain import telling
+from ..explain import frontier, telling
 from ..explain.student import Student
 from . import failure_lead, failures
 from .failures import Failure
@@ -27,6 +27,7 @@ class Place:
     command: str = ""
     changed: str = ""  # the functions that were edited since the last "Done"
     failure: Sequence[str] = ()  # the step's report, if the grade has none
+    test: Optional[TestResult] = None  # its failure, for a short report
 
     @property
     def advice(self) -> str:
@@ -65,6 +66,10 @@ class Guide(Student):
         has the directories of labs whose written steps are known to pass."""
         return None
 
+    def passes(self, step: Task) -> bool:
+        """Whether a step's whole check passes. This may run the check."""
+        return False
+
     def with_changes(self, place: Place, failed: Optional[Task],
                      suspects: Sequence[str]) -> Place:
         """Adds the latest edits. If they broke the check of `failed`, the step
@@ -76,10 +81,11 @@ def locate(grade: Grade, guide: Guide, workspace: Workspace) -> Located:
     """The guide may run the checks of earlier labs."""
     failure = failures.last(grade, workspace)
     place = None
-    if not (grade.official or grade.interrupted
-            or any(map(failures.has_build_errors, grade.labs))
+    if not (grade.official or any(map(failures.has_build_errors, grade.labs))
             or failure and not failure.test.counts):
-        place = _place(grade, failure, guide, workspace.learn_command)
+        # After Ctrl-C nothing more runs, and the route is not known.
+        place = _place(grade, failure, Guide() if grade.interrupted else guide,
+                       workspace.learn_command)
     if guide.is_local:
         labs = _with_next_step(grade, _as_json(place, failure))
     else:
@@ -92,38 +98,40 @@ def _place(grade: Grade, failure: Optional[Failure], guide: Guide, learn: str
            ) -> Optional[Place]:
     """`learn` starts `make learn`, or is empty if that cannot be used."""
     checked = [lab.folder for lab in grade.labs if lab.is_checked]
-    if failure:
-        lab, test, _ = failure
-        if not lab.is_begun and (place := guide.following(grade)):
-            return place
-        step = failure_lead.check_of(lab, test)
-        if place := guide.below(lab, step, test, checked):
-            return guide.with_changes(place, place.step, ())
-        suspects = [function for _, function in test.evidence.functions]
-        place = _at_failure(lab, test, learn)
-        return guide.with_changes(place, step, suspects)
-    unfinished = [lab for lab in grade.labs if lab.has_unwritten_tests]
-    begun = [lab for lab in unfinished if _last_written(lab)]
-    for lab in begun:
-        if place := guide.below(lab, _last_written(lab), None, checked):
-            return guide.with_changes(place, place.step, ())
-    place = guide.following(grade)
-    if place is None and unfinished:
-        place = Place(_first_unwritten(unfinished[0]), command=learn)
-    if place is None or not begun:
+    if failure is None:
+        return _at_frontier(grade, guide, checked, learn)
+    lab, test, _ = failure
+    if not lab.is_begun and (place := guide.following(grade)):
         return place
-    return replace(place, reason=_so_far(begun))
+    step = telling.check_of(lab, test)
+    if place := guide.below(lab, step, test, checked):
+        return _with_changes(guide, place, place.step, ())
+    place = _at_failure(lab, test, learn)
+    if step and place.step and place.step.lab != step.lab and \
+            guide.passes(place.step):
+        place = _at(step, f"{place.reason} That step passes, and this test "
+                          f"belongs to {step.name}.", learn)
+    return _with_changes(guide, place, step,
+                         [function for _, function in test.evidence.functions])
+
+
+def _with_changes(guide: Guide, place: Place, failed: Optional[Task],
+                  suspects: Sequence[str]) -> Place:
+    """The latest edits never lead to a step that passes."""
+    edited = guide.with_changes(place, failed, suspects)
+    if edited.step and edited.step != place.step and guide.passes(edited.step):
+        return replace(edited, step=place.step, command=place.command)
+    return edited
+
+
+def _at(step: Task, reason: str, learn: str) -> Place:
+    return Place(step, reason=reason,
+                 command=learn and f"{learn} TASK={step.name}")
 
 
 def _at_failure(lab: LabResult, test: TestResult, learn: str) -> Place:
     if lead := failure_lead.of(lab, test):
-        reason = lead.reason
-        if lead.step.label == lab.doubtful_step:
-            if lab.is_checked:
-                reason = f"The steps before {lead.step.name} pass."
-            reason += " If you have not begun that step, this is no bug."
-        return Place(lead.step, reason=reason,
-                     command=learn and f"{learn} TASK={lead.step.name}")
+        return _at(lead.step, lead.reason, learn)
     if failure_lead.covers_many_steps(lab, test):
         return Place(action="find the step that fails.",
                      reason="This test covers many steps.",
@@ -132,23 +140,61 @@ def _at_failure(lab: LabResult, test: TestResult, learn: str) -> Place:
     return Place(action=f"{subject}, explained above.")
 
 
-def _so_far(labs: Sequence[LabResult]) -> str:
-    where = "this lab" if len(labs) == 1 else "these labs"
-    if all(lab.is_checked for lab in labs):
-        return (f"So far so good: the steps that you have written in {where} "
-                "pass their checks.")
-    return (f"The public tests that fail in {where} need later steps. The "
-            "steps' checks without points were not run.")
+def _at_frontier(grade: Grade, guide: Guide, checked: Collection[str],
+                 learn: str) -> Optional[Place]:
+    """No failure is explained in full. The route may leave a lab before its
+    frontier, unless the student may have begun that step."""
+    labs = list(filter(frontier.is_waiting, grade.labs))
+    for lab in labs:
+        last = _before_frontier(lab)
+        if last and (place := guide.below(lab, last, None, checked)):
+            return _with_changes(guide, place, place.step, ())
+    place = guide.following(grade)
+    if not labs:
+        return place or _first_unstarted(grade, learn)
+    on_route = [lab for lab in labs if place is None
+                or place.step and place.step.lab == lab.name]
+    doubtful = [lab for lab in labs
+                if lab.frontier and lab.frontier.work is Work.UNKNOWN]
+    if place and not (on_route or doubtful):
+        return replace(place, reason=_reason(labs[-1]))
+    lab = (doubtful or on_route)[0]
+    assert lab.frontier
+    step = frontier.labelled(lab, lab.frontier.first_stub or lab.frontier.step)
+    if place is None or place.step != step:
+        # If some checks were not run, `make learn` may stop at an earlier one.
+        place = _at(step, "", learn) if lab.is_checked \
+            else Place(step, command=learn)
+    is_stub = lab.frontier.work is Work.STUB
+    return replace(place, reason=_reason(lab),
+                   test=None if is_stub else frontier.test_of(lab))
 
 
-def _last_written(lab: LabResult) -> Optional[Task]:
+def _before_frontier(lab: LabResult) -> Optional[Task]:
+    line = frontier.step_of(lab).line
     return next((step for step in reversed(telling.required_steps(lab))
-                 if step.label not in lab.unwritten_steps), None)
+                 if step.line < line), None)
 
 
-def _first_unwritten(lab: LabResult) -> Optional[Task]:
-    return next((step for step in telling.required_steps(lab)
-                 if step.label in lab.unwritten_steps), None)
+def _first_unstarted(grade: Grade, learn: str) -> Optional[Place]:
+    for lab in grade.labs:
+        if lab.has_unwritten_tests and not (lab.is_begun or grade.interrupted):
+            for step in telling.required_steps(lab):
+                return Place(step, command=learn)
+    return None
+
+
+def _reason(lab: LabResult) -> str:
+    assert lab.frontier
+    reason = failure_lead.frontier_sentence(lab)
+    if lab.frontier.first_stub:
+        stub = frontier.labelled(lab, lab.frontier.first_stub)
+        reason += f" {stub.name} still has a stub."
+    if lab.frontier.written_ahead:
+        step = frontier.labelled(lab, lab.frontier.written_ahead[0])
+        reason += (f" You also have code for {step.name}, whose tests fail; "
+                   "they may need the steps before it.")
+    return reason
 
 
 def _with_next_step(grade: Grade, answer: Dict[str, str]) -> List[LabResult]:
@@ -176,6 +222,6 @@ def _as_json(place: Optional[Place], failure: Optional[Failure]
              ) -> Dict[str, str]:
     if place is None or place.step is None:
         return {}
-    return {"name": place.step.name,
-            "test": failure.test.name if failure else "",
+    test = failure.test if failure else place.test
+    return {"name": place.step.name, "test": test.name if test else "",
             "reason": place.reason, "command": place.command}

@@ -19,7 +19,7 @@ LACKED = "lacked"  # the same: the machine did not let it run
 MAX_LOG_LINES = 60  # of the compiler's output
 _WORDS = {PASSED: "passed", FAILED: "FAILED", CRASHED: "CRASHED",
           TIMEOUT: "TIMEOUT", NOT_BUILT: "NOT BUILT", NOT_RUN: "not run",
-          GRADER_ERROR: "GRADER ERROR", HELD: "rule broken",
+          GRADER_ERROR: "GRADER ERROR", HELD: "violated",
           LACKED: "NOT RUN"}
 _COLORS = {PASSED: GREEN, NOT_RUN: YELLOW, GRADER_ERROR: MAGENTA, HELD: YELLOW}
 
@@ -41,6 +41,8 @@ def of_failure(out: Terminal, test: TestResult, lab: Optional[LabResult],
         stack = f" ({summary.stack_name(lab, test.stack)})"
     if lab and test is lab.counted.failed_check:
         worth = " (a step's check, no points)"
+    elif test.excused:
+        worth = " (it keeps its points)"
     elif test.counts and test.max_score:
         worth = f" ({points(test)})"
     status, title = test.headline.status, explanation.title(test)

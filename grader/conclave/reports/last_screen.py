@@ -7,15 +7,17 @@ from typing import List, Sequence
 
 from ..common.plural import plural
 from ..course import causes
-from ..course.results import Grade, LabResult, StopReason
+from ..course.results import Grade, LabResult, StopReason, TestResult
 from ..explain.telling import assignment, did_fail, withholder
 from ..locate.failures import Failure
 from ..locate.locating import Located, Place
+from ..locate.workspace import Workspace
 from . import explanation, headings, layout, lead_up, summary
 from .explanation import LABEL_WIDTH, Fields, printable, short_path, wrap
 from .terminal import BOLD, Terminal
 
 _SPARE_ROWS = 2     # for make's last line and the prompt
+_BRIEF_ROWS = 2     # of a field of a short report
 _FAILURE_ROWS = 22  # that warnings cannot take from the last failure
 
 
@@ -55,8 +57,9 @@ def _show_failure(out: Terminal, located: Located, last: Failure,
         full = layout.ordered({**full, **_changed_field(out, place)})
     offer = " (-v adds a hint)" if test.hint and "hint" not in full else ""
     verdict = wrap(f"{_score_text(grade)}{offer}. {place.reason}", out.columns)
+    violations = _violations(out, grade, test.headline.broken)
     ending = [*verdict, *_next(out, place)]
-    height -= explanation.rows([*heading, *ending], out.columns)
+    height -= explanation.rows([*heading, *violations, *ending], out.columns)
     fields, left_out = lead_up.fit_screen(full, test, height, out.columns)
     evidence = explanation.evidence(test, {**fields, **left_out})
     if out.is_live:  # A terminal would break long lines inside words.
@@ -66,7 +69,7 @@ def _show_failure(out: Terminal, located: Located, last: Failure,
     groups = summary.groups(grade, test.name, out.columns)
     if groups and any(lab.is_begun for lab in grade.labs):
         out.lines(["", out.paint(groups[0], BOLD), *groups[1:]])
-    out.lines([*warnings, *heading, *out.labelled(fields)])
+    out.lines([*warnings, *heading, *out.labelled(fields), *violations])
     if place.advice:
         out.lines(ending)
 
@@ -75,7 +78,11 @@ def _show_place(out: Terminal, located: Located) -> None:
     """Names the step or the lab to start, if no failure is explained."""
     grade, place, has_unstarted = located.grade, located.place, False
     workspace = located.workspace
-    if grade.interrupted:
+    if place and place.test:
+        out.lines(_briefly(out, place.test, workspace))
+    if violations := _violations(out, grade):
+        out.lines(["", *violations])
+    if grade.interrupted and not place:
         return
     for lab in () if place and place.reason else grade.labs:
         # After a lab that is not started, only a lab with work needs this.
@@ -100,6 +107,39 @@ def _show_place(out: Terminal, located: Located) -> None:
                    *wrap(place.reason, out.columns)])
     if place:
         out.lines(_next(out, place))
+
+
+def _briefly(out: Terminal, test: TestResult, workspace: Workspace
+             ) -> List[str]:
+    """A failure of a step that may not be begun."""
+    full = explanation.fields(test, None, workspace, out.columns, False)
+    fields = {label: _cut(full[label]) for label in ("expected", "actual")
+              if label in full}
+    if suspects := test.evidence.short.get("suspects"):
+        fields["suspects"] = wrap(
+            ", ".join(suspects[:explanation.FEW_SUSPECTS]),
+            out.columns - LABEL_WIDTH)
+    return ["", *wrap(f"First failed test: {test.name} (-v explains it)",
+                      out.columns), *out.labelled(fields)]
+
+
+def _cut(lines: List[str]) -> List[str]:
+    if len(lines) <= _BRIEF_ROWS:
+        return lines
+    *first, last = lines[:_BRIEF_ROWS]
+    return [*first, last[:-4].rpartition(" ")[0] + " ..."]
+
+
+def _violations(out: Terminal, grade: Grade, explained: str = "") -> List[str]:
+    """Of the tests that are only counted, except those of the rule that is
+    `explained`."""
+    tests = [test for lab in grade.labs for test in lab.counted.with_check
+             if test.unwritten and test.violated not in ("", explained)]
+    if not tests:
+        return []
+    text = causes.waiting_violations([test.as_json() for test in tests])
+    return [*wrap(text, out.columns),
+            *out.labelled({"replay": [tests[0].replay]})]
 
 
 def _next(out: Terminal, place: Place) -> List[str]:

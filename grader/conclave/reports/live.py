@@ -7,7 +7,7 @@ line for every test.
 from __future__ import annotations
 
 import sys
-from typing import Collection, List, Optional, Sequence, Set, TextIO, Tuple
+from typing import List, Optional, Sequence, Set, TextIO, Tuple
 
 from ..common.plural import plural
 from ..course.results import ON_REFERENCE, OWN, Grade, LabResult, TestResult
@@ -28,7 +28,7 @@ class LiveReport(Terminal, Events):
         self.verbose = not self.is_live  # a line for each passing test
         # The failures of these labs wait for the end of the grade, which may
         # leave those of later steps out.
-        self.unfinished_labs: Collection[str] = ()
+        self.unfinished_labs: Set[str] = set()
         self._held: List[TestResult] = []
         self._width = 0  # of the column with the tests' names
         self._failed = 0
@@ -95,7 +95,8 @@ class LiveReport(Terminal, Events):
             return
         status, points = result.status, headings.points(result)
         if result.held:  # Its points are known when all tests have ended.
-            status, points = headings.HELD, f"?/{result.max_score}"
+            status, points = headings.HELD, ""
+            covered = f"  only the rule {result.broken}"
         elif result.lacked:
             status = headings.LACKED
         self.line(f"{headings.status_word(self, status, _STATUS_WIDTH)} "

@@ -57,7 +57,7 @@ class Scoring(unittest.TestCase):
         declared = self.judged(declares.conclave_test)
         plain = self.judged(
             dataclasses.replace(declares.conclave_test, explains=()))
-        self.assertEqual(declared.as_json(), plain.as_json())
+        self.assertEqual(declared.but(rules=()).as_json(), plain.as_json())
         self.assertTrue(declared.held)
         self.assertTrue(plain.evidence.is_off_topic)
         self.assertFalse(declared.evidence.is_off_topic)

@@ -100,6 +100,18 @@ class LastLines(unittest.TestCase):
             lab_of(result("swarm", broken="vote-quorum", **suspect)),
             "count-votes", "{} edits start_campaign, which is a suspect")
 
+    def test_a_suspect_does_not_lead_to_a_step_whose_tests_pass(self):
+        passed = [result(name, "passed") for name in (
+            "grants_a_vote", "knows_its_leader")]
+        self.assert_leads(
+            lab_of(*passed, result("swarm", part="C", **SUSPECT)),
+            "cluster-tests", "election/follow-leader edits await_vote, which "
+            "is a suspect. Only tests of later steps fail")
+        self.assert_leads(
+            lab_of(*passed, result("added", step="6b", **SUSPECT)),
+            "after-partition",
+            "{} is the first step with a failed graded test")
+
     def test_no_step_comes_after_the_one_that_the_test_needs(self):
         self.assert_leads(lab_of(result("added", step="3", **SUSPECT)),
                           "grant-votes", "{} edits await_vote, .*")

@@ -61,13 +61,13 @@ class Suspects(Planted):
         self.assertEqual(self.suspects(*LAB), [], self.output[-3000:])
         self.assertEqual(self.status, 1)
 
-    def test_a_task_that_may_be_written_gets_suspects_and_a_caveat(self):
+    def test_a_task_that_may_be_written_gets_suspects_in_a_short_report(self):
         """The next task only extends a function, and there is no history."""
         tasks = task_cuts.Tasks(ROOT / "solution" / "2-election")
         self.file.write_text(tasks.after("4d")["election.c"])
-        self.assertIn("await_answer", self.suspects(*LAB))
-        self.assertIn("If you have not begun that step, this is no bug.",
-                      " ".join(self.output.split()))
+        self.grade(*LAB, CONCLAVE_SUSPECTS="1")
+        self.assertRegex(self.output, r"suspects .*await_answer \(election")
+        self.assertNotIn("FAILED", self.output)
         self.assertEqual(self.status, 1)
 
 

@@ -53,8 +53,9 @@ class Report(unittest.TestCase):
                 extra_runs, _in_worker=lambda search: search(),
                 replace=lambda trial, **_: trial,
                 workers=SimpleNamespace(run=self.run_check)):
-            lab = lab.with_failed_check(extra_runs.failed_check(
-                lab, telling.most_telling(lab), trials))
+            check, _ = extra_runs.failed_check(
+                lab, telling.most_telling(lab), trials)
+        lab = lab.with_failed_check(check)
         return telling.most_telling(lab).name.partition("/")[2]
 
     def test_a_test_of_the_rule_is_explained_with_or_without_points(self):
@@ -62,6 +63,12 @@ class Report(unittest.TestCase):
             for about in "wins_once", "half_is_not_enough":
                 failures = {**first, "stands": ASIDE, about: QUORUM}
                 self.assertEqual(self.explained(failures), about)
+
+    def test_a_test_of_the_rule_may_fail_in_its_own_words(self):
+        """As in Figure 8, where a later step's check permits violations."""
+        for about in "wins_once", "half_is_not_enough":
+            failures = {"times_out": ASIDE, "majority_wins": {}, about: {}}
+            self.assertEqual(self.explained(failures), about)
 
     def test_an_ordinary_failure_ends_the_search(self):
         failures = {"term_resets_role": {}, "stands": {}}
@@ -80,9 +87,8 @@ class Report(unittest.TestCase):
             telling.came_across(result_of("swarm", {"swarm": QUORUM})),
             "vote-quorum")
 
-    def test_no_test_yields_to_another_failure_or_to_an_unwritten_step(self):
-        for later, stubs in (({}, ()), ({"broken": "durable"}, ()),
-                             (QUORUM, ["5a"])):
+    def test_no_test_yields_to_another_rule_or_to_an_unwritten_step(self):
+        for later, stubs in ({"broken": "durable"}, ()), (QUORUM, ["5a"]):
             failures = {"times_out": ASIDE, "majority_wins": {},
                         "wins_once": later}
             self.assertEqual(self.explained(failures, stubs), "times_out")

@@ -1,0 +1,144 @@
+"""Finds a lab's frontier: the first step with a failed test or check.
+
+In an unfinished lab, the failures of later steps *wait*: a report only counts
+them, and names the safety rules that they violated. Nothing here decides
+whether the frontier is begun. Signs of work only set its report's length:
+
+    EDITED      the full report
+    UNKNOWN     expected, actual and suspects
+    UNCHANGED   expected and actual
+    STUB        the step's name
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Collection, List, Optional, Sequence
+
+from ..common.failure import CRASHED
+from ..course import tasks
+from ..course.results import Frontier, LabResult, Run, TestResult, Work
+from ..course.tasks import Task
+from . import telling
+from .student import LabWork, Student
+from .telling import check_of
+
+
+def first_failure(lab: LabResult, steps: Collection[Optional[Task]]
+                  ) -> Optional[TestResult]:
+    """The most telling public failure of the first of `steps` that has one.
+    In a finished lab, a test that kept its points yields to the one that lost
+    them."""
+    failed = [test for test in telling.public_failures(lab)
+              if check_of(lab, test) in steps]
+    if not (lab.open_steps or lab.stub_steps):
+        failed = list(filter(telling.did_fail, failed)) or failed
+    return telling.earliest(lab, failed)
+
+
+def assess(lab: LabResult, student: Student) -> LabResult:
+    """Sets the frontier by the verdicts so far, and marks waiting tests."""
+    work = student.work(lab.name)
+    if work is None or any(run.build_log for run in lab.runs):
+        return lab
+    every = tasks.of_lab(telling.assignment(lab).parent)
+    if not lab.is_begun:
+        return _waiting(lab, [step.label for step in every])
+    lab = replace(lab, frontier=None, skipped_steps=list(work.skipped),
+                  open_steps=[label for label, sign in work.by_step.items()
+                              if sign is not Work.EDITED])
+    test = first_failure(lab, telling.required_steps(lab))
+    step = test and check_of(lab, test)
+    if not (test and step):
+        return _waiting(lab, lab.skipped_steps)
+    earlier = [other for other in telling.required_steps(lab)
+               if other.line < step.line]
+    later = every[every.index(step) + 1:] if work.is_unfinished else []
+    waiting = [*lab.skipped_steps, *(other.label for other in later)]
+    stub = _unchecked_stub(lab, work, step, earlier)
+    sign = Work.STUB if stub else work.by_step.get(step.label, Work.EDITED)
+    if test.headline.status == CRASHED or test.verdict.ran_away:
+        sign = Work.UNCHANGED if sign is Work.STUB else Work.EDITED
+    if student.is_verbose or sign is Work.UNKNOWN and not student.is_local:
+        sign = Work.EDITED  # Feedback must explain every point that is lost.
+    if sign in (Work.STUB, Work.UNCHANGED):
+        waiting.append(step.label)
+    rule = _violated_earlier(lab, earlier)
+    are_checked = lab.is_checked and not (lab.has_unrun_checks or rule) and \
+        all(all(_verdicts(lab, other)) for other in earlier)
+    return _waiting(replace(lab, frontier=Frontier(
+        step.label, test.name, sign, len(earlier) if are_checked else None,
+        rule, stub, [other.label for other in later
+                     if other.label in work.with_new_code
+                     and not all(_verdicts(lab, other))])), waiting)
+
+
+def settle(lab: LabResult) -> LabResult:
+    """After the diagnosis. A frontier that may not be begun gets the short
+    report, unless a C bug or an earlier lab was found to be the cause."""
+    if lab.frontier is None or lab.frontier.work is not Work.UNKNOWN:
+        return lab
+    test = test_of(lab)
+    if test.location or test.culprit:
+        return replace(lab, frontier=replace(lab.frontier, work=Work.EDITED))
+    return _waiting(lab, [*lab.waiting_steps, lab.frontier.step])
+
+
+def is_waiting(lab: LabResult) -> bool:
+    """Whether a lab has a frontier whose failure is not explained in full."""
+    return lab.frontier is not None and lab.frontier.step in lab.waiting_steps
+
+
+def step_of(lab: LabResult) -> Task:
+    assert lab.frontier
+    return labelled(lab, lab.frontier.step)
+
+
+def labelled(lab: LabResult, label: str) -> Task:
+    return next(step for step in tasks.of_lab(telling.assignment(lab).parent)
+                if step.label == label)
+
+
+def test_of(lab: LabResult) -> TestResult:
+    assert lab.frontier
+    return next(test for test in telling.public_failures(lab)
+                if test.name == lab.frontier.test)
+
+
+def _unchecked_stub(lab: LabResult, work: LabWork, step: Task,
+                    earlier: Sequence[Task]) -> str:
+    """The label of an earlier step whose check would probably fail first."""
+    if lab.is_checked or step.label in work.with_new_code:
+        return ""
+    return next((other.label for other in earlier
+                 if work.by_step.get(other.label) is Work.STUB
+                 and not any(_verdicts(lab, other))), "")
+
+
+def _verdicts(lab: LabResult, step: Task) -> List[bool]:
+    """Whether each public test of a step has passed, in any run."""
+    passed = {test.name for run in lab.runs for test in run.tests
+              if test.passed}
+    return [test.name in passed for test in lab.counted.with_check
+            if not test.hidden and check_of(lab, test) == step]
+
+
+def _violated_earlier(lab: LabResult, earlier: Collection[Task]) -> str:
+    return lab.crossed_rule or next(
+        (test.headline.broken for test in telling.public_failures(lab)
+         if check_of(lab, test) in earlier), "")
+
+
+def _waiting(lab: LabResult, labels: Sequence[str]) -> LabResult:
+    return replace(lab, waiting_steps=labels,
+                   runs=[_marked(lab, run, labels) for run in lab.runs])
+
+
+def _marked(lab: LabResult, run: Run, labels: Collection[str]) -> Run:
+    waiting = set()
+    for test in run.with_check:
+        step = check_of(lab, test)
+        if step and step.label in labels and test.counts:
+            waiting.add(test.name)
+    return run.map(lambda test: test.but(unwritten=not test.passed and (
+        test.name in waiting or test.needs in waiting)))

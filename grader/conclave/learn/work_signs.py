@@ -1,0 +1,81 @@
+"""Reads the signs of work on a lab's steps from the code and the history.
+
+They decide only how much a grade says about a failure (explain/frontier.py).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Dict, Optional, Sequence
+
+from ..course.results import Work
+from ..course.tasks import Task
+from ..explain.student import LabWork
+from .code import LabCode
+
+if TYPE_CHECKING:  # Class grading reads only the code.
+    from .progress import Progress
+
+
+def of_lab(steps: Sequence[Task], code: LabCode, progress: Optional[Progress]
+           ) -> LabWork:
+    """`progress` has the lab on its route, or is None without a history."""
+    if not code.is_started:
+        return LabWork(is_unfinished=True)
+    required = [step for step in steps if step.code and not step.optional]
+    stubs = [step for step in required if code.has_only_stubs(step.new_code)]
+    edited = [step for step in required if code.has_edited(step.new_code)]
+    ends_inside, by_history, skipped = False, {}, []
+    if progress and required:
+        ends_inside = _ends_inside(progress, required)
+        skipped = [step.task.label for step in progress.steps
+                   if step.task in steps and step.id in progress.skipped
+                   and not (step.task.code and progress.is_started(step))]
+        if stubs or ends_inside:
+            by_history = _by_history(progress, required)
+    if not (stubs or ends_inside):
+        return LabWork(skipped=skipped)
+
+    def sign(step: Task) -> Work:
+        known = by_history.get(step.label)
+        stubs_ahead = sum(other.line > step.line for other in stubs)
+        edits_ahead = sum(other.line > step.line for other in edited)
+        # One function may have been written early.
+        if step in edited or edits_ahead > max(stubs_ahead, 1):
+            return Work.EDITED
+        # A design of the student's own need not use a stub.
+        if step in stubs and not (code.has_own_design
+                                  and known is Work.EDITED):
+            return Work.STUB
+        return known or (Work.UNKNOWN if stubs_ahead or ends_inside
+                         else Work.EDITED)
+
+    return LabWork(True, {step.label: sign(step) for step in required},
+                   [step.label for step in edited], skipped)
+
+
+def _ends_inside(progress: Progress, required: Sequence[Task]) -> bool:
+    """Whether the history has reached the lab, but not its last code."""
+    from .history import History
+    done = History(progress).done_steps()
+    return required[-1].id not in done and any(
+        step.id in done for step in required)
+
+
+def _by_history(progress: Progress, required: Sequence[Task]
+                ) -> Dict[str, Work]:
+    """For the steps that have passed, and the one after the last "Done"."""
+    from . import recent_edits
+    from .history import History
+    steps = [step for step in progress.steps if step.task in required]
+    signs = {step.task.label: Work.EDITED for step in steps
+             if recent_edits.has_passed(progress, step)}
+    done = History(progress).done_steps()
+    for previous, step in zip(steps, steps[1:]):
+        if previous.id in done and step.task.label not in signs:
+            edits = recent_edits.latest(progress, step.folder)
+            own = edits.by_lab.get(step.folder)
+            if own is None:
+                signs[step.task.label] = Work.UNCHANGED
+            elif recent_edits.may_be_for(progress, own, step):
+                signs[step.task.label] = Work.EDITED
+    return signs
