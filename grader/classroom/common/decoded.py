@@ -41,6 +41,6 @@ def decode(data: bytes, path: pathlib.Path, encoding: Optional[str]) -> str:
     if path.suffix.lower() == ".csv":
         message += " (in Excel, as 'CSV UTF-8')"
     if encoding is not None:
-        message += (", or name its encoding once, as in --encoding "
-                    + shlex.quote(f"{path.name}=cp1252"))
+        message += (f", or give --encoding {shlex.quote(path.name)}=NAME once,"
+                    " with a name such as cp1252 or utf-16")
     raise Trouble(message)

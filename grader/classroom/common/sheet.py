@@ -159,7 +159,8 @@ class Sheet:
 
 def _comma(text: str) -> str:
     """What separates cells: what stands in most lines equally often."""
-    lines = [re.sub(r'"[^"]*"', "", one) for one in text[:1 << 16].splitlines()]
+    lines = [re.sub(r'"[^"]*"', "x", one)
+             for one in text[:1 << 16].splitlines()]
     lines = [one for one in lines if one.strip()][:_LOOKED_AT]
 
     def fits(sign: str) -> "tuple[int, int]":

@@ -34,6 +34,8 @@ class Tables(IntakeClass):
                                  quoting=quoting)
                     for form in text, text.rstrip(), f"\ufeff{text}{end}":
                         self.assertEqual(self.read(form.encode()), ROWS, form)
+                    text = saved(ROWS[:2], delimiter=sign, quoting=quoting)
+                    self.assertEqual(self.read(text.encode()), ROWS[:2])
 
     def test_another_encoding_is_read_only_if_it_is_named(self):
         text = saved(ROWS)
