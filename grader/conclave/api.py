@@ -15,7 +15,8 @@ from .course.rule import Breach, rule
 from .course.spec import SAFETY_PERCENT, Lab, exploration, test
 from .language import harm, terms
 from .language.calls import frames_text, result_text
-from .language.choices import CALL_ERRORS, any_bytes, sizes_up_to, sparse_ids
+from .language.choices import (CALL_ERRORS, any_bytes, backlogs, sizes_up_to,
+                               sparse_ids)
 from .language.client import coroutines, describe, describe_reply, step_text
 from .language.cluster import Cluster, NodeId
 from .language.disk import Region, changed

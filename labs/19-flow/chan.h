@@ -12,6 +12,7 @@
 
 #define CLOSED (-60) /* an outcome: the sending side has closed */
 
+/* The application keeps to these two limits. You need not enforce them. */
 #define CHAN_MAX_CAPACITY   1024
 #define CHAN_MAX_ITEM_BYTES 1024 /* An item may be empty, and hold any bytes. */
 

@@ -10,8 +10,10 @@
 
 #include "chan.h"
 
+/* The application keeps to these two limits. You need not enforce them. */
 #define FLOW_MAX_WINDOW 256
 #define FLOW_MAX_ENDS   32 /* that a node opens or accepts until it restarts */
+
 #define FLOW_SILENCE_MS 10000
 
 struct flow; /* One end. You define it. It is never freed. */

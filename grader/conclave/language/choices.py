@@ -1,4 +1,5 @@
-"""Values for what an assignment leaves free: statuses, data and node ids."""
+"""Values for what an assignment leaves free: statuses, data, node ids and
+backlogs."""
 
 from __future__ import annotations
 
@@ -29,3 +30,11 @@ def any_bytes(rng: random.Random, size: int) -> bytes:
 def sizes_up_to(limit: int) -> List[int]:
     """0, 1, the limit, and the sizes below it that overflow 8 or 16 bits."""
     return [size for size in (0, 1, 2 ** 8, 2 ** 16) if size < limit] + [limit]
+
+
+def backlogs(rng: random.Random, limit: int = 300, count: int = 4) -> List[int]:
+    """Rising numbers of things to keep pending at once. The last is the limit.
+    Each other one is drawn from its own part of a logarithmic scale."""
+    parts = count - 1
+    return [round(limit ** ((part + rng.random()) / parts))
+            for part in range(parts)] + [limit]

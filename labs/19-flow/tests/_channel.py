@@ -66,7 +66,7 @@ class Channel:
     async def finish(self) -> None:
         """Empties the channel, which exposes a lost or repeated item. A
         failure that is not about safety is reported only now, so that it hides
-        none."""
+        none. A close first shows whether a stall is a loss."""
         await order(self._c, NODE, "HALT")
         await self.check()
         await self.consume(max(self.stored, 0) + 2)
@@ -74,6 +74,8 @@ class Channel:
         await order(self._c, NODE, "HALT")
         await self.check()
         if self._first_failure:
+            await self.batch("close")
+            await self.consume(max(self.stored, 0) + 1)
             raise self._first_failure
         with self._c.aside():
             for side in self.sends, self.receives:

@@ -36,6 +36,10 @@ class End:
         return flow.acceptor if self is flow.opener else flow.opener
 
     @property
+    def is_running(self) -> bool:
+        return self.exists and not self.is_lost
+
+    @property
     def sent(self) -> int:
         return len(self.queue.sends.done)
 

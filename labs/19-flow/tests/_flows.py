@@ -25,6 +25,7 @@ class Flows(Observer):
         super().__init__(c, is_about_cancelling)
         self._has_stopped_short = False
         self._storms: Optional[asyncio.Future[None]] = None
+        self._stall: Optional[Failure] = None
 
     async def __aenter__(self) -> Flows:
         nodes = list(self.journals)
@@ -38,27 +39,42 @@ class Flows(Observer):
         if self._storms:
             self._storms.cancel()
         if error is None or isinstance(error, Failure):
-            if error and error.waited and self.subject:
-                await self._expose_gap(error, self.subject)
+            if error and error is self._stall:
+                error.table = self.table(self.subject)
+                error.until_ms = self.c.now_ms()
+                stalled = [self.subject] if self.subject else self.all
+                with self.c.story.quiet():
+                    await self._expose_gap(stalled)
+                    await self._expose_lost_tail(stalled)
             await self.conclude(error)
 
-    async def _expose_gap(self, stall: Failure, flow: Flow) -> None:
+    async def _expose_gap(self, stalled: Sequence[Flow]) -> None:
         """An item that never arrives may be late, or lost. If a later one
         takes its place, that violates a safety rule. So does a flow that is
         never accepted, if its item turns up in another."""
-        stall.table, stall.until_ms = self.table(flow), self.c.now_ms()
-        with self.c.story.quiet():
+        for flow in stalled:
             for end in flow.ends:
-                if end.exists and not end.is_lost \
-                        and end.other.queue.receives.waiting:
+                if end.is_running and end.other.queue.receives.waiting:
                     await self.produce(end, 1, bytes=16)
             if not flow.acceptor.exists and not flow.opener.is_lost:
                 await self.produce(flow.opener, 1, bytes=16)
                 for other in self.between(flow.opener.node,
                                           flow.acceptor.node):
                     end = other.at(flow.acceptor.node)
-                    if end.exists and not end.is_lost:
+                    if end.is_running:
                         await self.consume(end, 1)
+        await self.c.sleep(2000)
+
+    async def _expose_lost_tail(self, stalled: Sequence[Flow]) -> None:
+        """If all later items are lost too, a close takes their place. A
+        producer that waits for credit must stop before it can close."""
+        for node in self.journals:
+            await order(self.c, node, "HALT")
+        for flow in stalled:
+            for end in flow.ends:
+                if end.is_running:
+                    await self.close(end)
+                    await self.consume(end, 2 * flow.window + 1)
         await self.c.sleep(2000)
 
     # Commands
@@ -195,9 +211,10 @@ class Flows(Observer):
                                                       longest_ms / 1000)
             if patience.over():
                 self.subject = flow
-                raise Failure(what,
-                              "no progress: this did not happen within "
-                              f"{limit_s:g} s", waited=True)
+                self._stall = Failure(what,
+                                      "no progress: this did not happen "
+                                      f"within {limit_s:g} s", waited=True)
+                raise self._stall
             await self.c.sleep(pause_ms)
             pause_ms = min(2 * pause_ms, longest_ms)
             await self.check()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Dict, NamedTuple
 
-from conclave import Cluster, coroutines
+from conclave import Cluster, Failure, coroutines
 
 from ._journal import order
 
@@ -26,6 +26,22 @@ async def _taken(c: Cluster, node: int) -> int:
     return int(taken)
 
 
+async def _check_nothing_lost(c: Cluster, producer: int, consumer: int) -> None:
+    """After a stall, a close shows whether the missing items are lost."""
+    with c.story.quiet():
+        await order(c, producer, "HALT")
+        await order(c, producer, "PRODUCE", 0, 0, close=0)
+        await order(c, consumer, "CONSUME", 0, _ROUND_ITEMS)
+        await c.sleep(2000)
+        (*_, sent, _, _, _), = await c.cmd(producer, "QUEUES")
+        (*_, taken, outcome), = await c.cmd(consumer, "QUEUES")
+    c.check(outcome != b"CLOSED" or taken >= sent,
+            "a receive returns CLOSED only after all items",
+            f"no item arrived after item {taken}, and after a close, a receive "
+            f"returned CLOSED although {sent} were sent", node=consumer,
+            violates="clean_end")
+
+
 async def fast_forward(c: Cluster, producer: int, consumer: int) -> int:
     """Moves up to 64,000 items through the nodes' only queue, which is at
     rest. That brings a count near 2^16. They are not recorded, and a design
@@ -45,9 +61,14 @@ async def fast_forward(c: Cluster, producer: int, consumer: int) -> int:
             async def has_advanced() -> bool:
                 return await _taken(c, consumer) > taken
 
-            with c.story.quiet():
-                await c.until(has_advanced,
-                              f"node {consumer} takes item {taken + 1}")
+            try:
+                with c.story.quiet():
+                    await c.until(has_advanced,
+                                  f"node {consumer} takes item {taken + 1}")
+            except Failure as failure:
+                if failure.waited:
+                    await _check_nothing_lost(c, producer, consumer)
+                raise
     c.note(f"node {consumer} takes {count:,} more items, which the table "
            "omits")
     return count

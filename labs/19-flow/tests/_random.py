@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Dict, List
 
+from conclave import backlogs
+
 from ._ends import FAILS_WITHIN_MS, End, Flow
 from ._flows import PROGRESS_S, Flows
 from ._journal import CLOSED, UNREACHABLE
@@ -93,9 +95,8 @@ class Applications:
         rng, flows = self._rng, self._flows
         opener, peer = rng.sample([one, other], 2)
         label = len(flows.all) + 32 * rng.choice([0, rng.getrandbits(27)])
-        flow = await flows.open(opener, peer,
-                                rng.choice([1, 2, 3, 8, 8, 30, 256]),
-                                label=label, waits=False)
+        window = rng.choice([1, 2, 3, 8, 8, *backlogs(rng, 256, count=2)])
+        flow = await flows.open(opener, peer, window, label=label, waits=False)
         for end in flow.ends:
             await self._start(end)
         return flow
@@ -153,7 +154,7 @@ class Applications:
 
     def _survivors(self) -> List[End]:
         return [end for flow in self._flows.all for end in flow.ends
-                if self._closes and end.exists and not end.is_lost]
+                if self._closes and end.is_running]
 
     async def try_again(self) -> None:
         """An end that has closed or failed stays so."""

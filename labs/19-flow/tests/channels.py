@@ -2,7 +2,7 @@
 
 from typing import List, Union
 
-from conclave import Cluster, test
+from conclave import Cluster, backlogs, test
 
 from ._channel import NODE, Channel
 from ._journal import Journal, order, step
@@ -14,7 +14,8 @@ _SIM = ("sim",)
 @test("A channel keeps its order and its capacity", part="A", points=2,
       nodes=1, rule=step("bound-channel"))
 async def bounded_channel(c: Cluster) -> None:
-    """One producer and one consumer take the lead in turn."""
+    """One producer and one consumer take the lead in turn. Then channels of
+    other sizes fill in stages, and are partly emptied in between."""
     journal = Journal(c, NODE)
     for number, capacity in enumerate([3, 1, 1024]):
         channel = await Channel.make(c, journal, number, capacity)
@@ -22,6 +23,12 @@ async def bounded_channel(c: Cluster) -> None:
         await channel.consume(2)
         await channel.consume(capacity + 9)
         await channel.produce(capacity + 4)
+        await channel.finish()
+    for number, capacity in enumerate(backlogs(c.rng, count=3), 3):
+        channel = await Channel.make(c, journal, number, capacity)
+        for level in backlogs(c.rng, capacity):
+            await channel.produce(max(level - channel.stored, 0), bytes=16)
+            await channel.consume(c.rng.randint(1, (level + 1) // 2))
         await channel.finish()
 
 
@@ -52,7 +59,7 @@ async def channel_memory(c: Cluster) -> None:
 async def fan_in_and_out(c: Cluster) -> None:
     """In a full and in an empty channel, a busy coroutine competes with others
     that wait behind it. Some calls are cancelled just before or after their
-    turn comes."""
+    turn comes. Then the lines grow to 300 calls."""
     journal = Journal(c, NODE)
     full, empty = [await Channel.make(c, journal, number, 2)
                    for number in range(2)]
@@ -67,6 +74,14 @@ async def fan_in_and_out(c: Cluster) -> None:
     await full.consume(12)
     await empty.produce(10, bytes=16)
     for channel in full, empty:
+        await channel.finish()
+    for number, (_, waits, serves) in enumerate(lines, 2):
+        channel = await Channel.make(c, journal, number, 1)
+        for length in backlogs(c.rng):
+            await channel.batch(*[waits] * (length + 1 - len(channel.waiting)))
+            await channel.batch(*[serves] * c.rng.randint(1, min(length, 20)))
+        await channel.batch(*channel.waiting[1::3])
+        await channel.batch(*[serves] * len(channel.waiting))
         await channel.finish()
 
 
@@ -110,13 +125,19 @@ async def race(c: Cluster, closes: bool) -> None:
       points=1, nodes=1, worlds=_SIM, seeds=6, needs="bounded_channel",
       rule=step("take-turns"))
 async def random_turns(c: Cluster) -> None:
-    """Random sends, receives and cancellations start at the same moment."""
+    """Random sends, receives and cancellations start at the same moment. The
+    heap is measured after 80 calls are cancelled, and after 80 more."""
     await race(c, closes=False)
     channel = await Channel.make(c, Journal(c, NODE), 31, 1)
+
+    async def cancel_many() -> None:
+        for action in "receive", "send":
+            await channel.batch(*[action] * 40)
+            await channel.finish()
+
+    await cancel_many()
     before = await heaps(c)
-    for action in "receive", "send":
-        await channel.batch(*[action] * 40)
-        await channel.finish()
+    await cancel_many()
     await check_no_growth(c, before, "cancelled calls")
 
 
@@ -125,7 +146,8 @@ async def random_turns(c: Cluster) -> None:
 async def closed_channel(c: Cluster) -> None:
     """A full channel is closed while senders wait, and an empty one while
     receivers wait. Then a close comes between two calls that serve a
-    waiter."""
+    waiter, and between a line of woken waiters and a new call. At last, it ends
+    lines of 300 calls."""
     journal = Journal(c, NODE)
     channel = await Channel.make(c, journal, 0, 2)
     await channel.batch(*["send"] * 5)
@@ -143,6 +165,18 @@ async def closed_channel(c: Cluster) -> None:
         channel = await Channel.make(c, journal, number, 1)
         await channel.batch(*[waits] * 4)
         await channel.batch(serves, "close", serves)
+        await channel.finish()
+
+    for number, length in enumerate([1, *backlogs(c.rng, 100, count=2)], 4):
+        channel = await Channel.make(c, journal, number, length + 1)
+        await channel.batch(*["receive"] * length)
+        await channel.batch(*["send"] * (length + 1), "close", "receive")
+        await channel.finish()
+
+    for number, waits in enumerate(["send", "receive"], 7):
+        channel = await Channel.make(c, journal, number, 1)
+        await channel.batch(*[waits] * 300)
+        await channel.batch("close")
         await channel.finish()
 
 

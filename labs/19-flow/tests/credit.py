@@ -1,6 +1,6 @@
 """Part B: streaming calls with flow control, on links without faults."""
 
-from conclave import Cluster, test
+from conclave import Cluster, backlogs, test
 
 from ._ends import End
 from ._flows import Flows
@@ -61,7 +61,8 @@ async def many_flows(c: Cluster) -> None:
 @test("A producer stays one window ahead of a slow consumer", part="B",
       points=2, nodes=2, needs="both_directions", rule=step("grant-credit"))
 async def slow_consumer(c: Cluster) -> None:
-    """The consumer takes a few items at a time, and stops in between."""
+    """The consumer takes a few items at a time, and stops in between. On a
+    last flow, ever more items are unread."""
     async with Flows(c) as flows:
         for window, producer in (8, 1), (1, 2), (5, 2), (256, 1):
             end = (await flows.open(1, 2, window)).at(producer)
@@ -72,6 +73,16 @@ async def slow_consumer(c: Cluster) -> None:
                 await flows.consume(end.other, count)
                 await flows.takes(end.other, total)
                 await flows.fills(end)
+        end = (await flows.open(1, 2, c.rng.randint(130, 255))).opener
+        for level in backlogs(c.rng, end.flow.window):
+            total = end.other.taken + level
+            await flows.produce(end, total - end.sent, bytes=16)
+            await flows.sends(end, total)
+            await flows.idle(100)
+            count = c.rng.randint(1, (level + 1) // 2)
+            await flows.consume(end.other, count)
+            await flows.takes(end.other, total - level + count)
+        await flows.carries(end, 1)
 
 
 @test("A cancelled call neither moves an item nor changes the credit",

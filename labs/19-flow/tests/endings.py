@@ -234,8 +234,9 @@ async def crashed_peer(c: Cluster) -> None:
 async def silent_peer(c: Cluster) -> None:
     """The silence of a closed flow is no failure. Then the link to node 1 is
     cut, and in one of three seeds the link from it too. Just before and after
-    that, node 2 sends its last items and closes. In two of three seeds, the
-    link returns after node 1's ends have failed."""
+    that, node 2 sends its last items and closes, also where node 1 has closed.
+    On one flow, only the close gets through. The link returns after node 1's
+    ends have failed, or in one of three seeds after all ends have."""
     async with Flows(c) as flows:
         finished = await _open_and_close(flows, 2)
         await flows.idle(20_000)
@@ -252,7 +253,18 @@ async def silent_peer(c: Cluster) -> None:
             await flows.consume(end, ALL)
         torn = [await flows.open(opener, peer, window) for window in (256, 8)
                 for opener, peer in ((1, 2), (2, 1))]
+        overtaken, answered = [await flows.open(1, 2, window=4)
+                               for _ in range(2)]
+        await flows.close(answered.at(2))
+        for flow in torn[0], torn[3], overtaken:
+            await flows.close(flow.at(1))
         await flows.idle(c.rng.uniform(2000, 3000))
+        await c.cut_one_way(2, 1)
+        await flows.produce(overtaken.at(2), 3, bytes=16)
+        await c.sleep(20)
+        await c.heal()
+        await flows.close(overtaken.at(2))
+        await c.sleep(20)
         await flows.set_links(delay_ms=25, loss=c.rng.choice([0, 0.3]))
         for flow in torn:
             await flows.produce(flow.at(2), flow.window, bytes=1024, close=0)
@@ -263,8 +275,9 @@ async def silent_peer(c: Cluster) -> None:
             for end in busy.ends:
                 end.may_fail_ms += _EARLIEST_FAILURE_MS
         await flows.produce(ends[4].other, 1, close=0)
-        await _check_failed(
-            flows, [*ends, busy.opener, *(flow.at(1) for flow in torn)])
+        await flows.close(answered.at(1))
+        await _check_failed(flows, [*ends, busy.opener, overtaken.at(1),
+                                    *(flow.at(1) for flow in torn)])
         await flows.idle(max(0, untouched.opener.must_fail_ms - c.now_ms()))
         if c.seed % 3 < 2:
             await c.heal()
@@ -272,10 +285,11 @@ async def silent_peer(c: Cluster) -> None:
         with c.story.quiet():
             for end in *ends, untouched.opener:
                 for side in end, end.other:
-                    await flows.produce(side, 1)
+                    await flows.produce(side, 1, close=0)
                     await flows.consume(side, ALL)
-        c.note("every end sends and receives once more")
-        await flows.idle(1000)
+        c.note("every end sends, closes and receives once more")
+        await flows.idle(3000)
+        await c.heal()
         with c.aside():
             await flows.check_no_requests()
 
