@@ -54,9 +54,9 @@ enum proposed await_propose(struct bytes command, struct proposal *proposal,
  * Waits until this node is known to have led for a moment after the call
  * began: a majority, itself included, has answered AppendEntries of this term
  * that were sent since (section 8: a leader must know that it has not been
- * deposed before it answers a read). All who wait share one round. PROPOSED_OK,
- * PROPOSED_NOT_LEADER, PROPOSED_LOST (the leadership ended meanwhile) or
- * PROPOSED_CANCELLED.
+ * deposed before it answers a read). All who wait share one round. Any number
+ * may wait. PROPOSED_OK, PROPOSED_NOT_LEADER, PROPOSED_LOST (the leadership
+ * ended meanwhile) or PROPOSED_CANCELLED.
  */
 enum proposed await_leadership(void);
 

@@ -5,7 +5,8 @@ import re
 import unittest
 from pathlib import Path
 
-from conclave.language.choices import (CALL_ERRORS, any_bytes, sizes_up_to,
+from conclave.language.choices import (CALL_ERRORS, any_bytes, backlogs,
+                                       sizes_up_to,
                                        sparse_ids)
 
 ROOT = Path(__file__).resolve().parents[3]

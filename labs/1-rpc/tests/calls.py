@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from conclave import RespError, test
+from conclave import RespError, backlogs, test
 
 from .messages import Service
 from .words import (CALLS, CALM, FAILED, FRAMES, HANDLERS, LONG_MS, MANY,
-                    MAX_BODY, MAX_ERROR, NO_METHOD, all_at_once, around,
-                    begin, begin_all, calls_again, check_answer,
+                    MAX_BODY, MAX_ERROR, NO_METHOD, ROOMY, all_at_once,
+                    around, begin, begin_all, calls_again, check_answer,
                     cluster_test, expecting, failed, fields, linked,
                     peer_test, served, short, timed_out, until_served)
 
@@ -60,7 +60,8 @@ async def cancel_is_told(c):
 
 
 @peer_test("A handler is cancelled when its caller no longer waits",
-           part="A", points=3, ids=[1, 2], peers=[2], rule=HANDLERS,
+           part="A", points=3, ids=[1, 2], peers=[2], config=ROOMY,
+           rule=HANDLERS,
            hint="Serve each request in its own coroutine, under its own token. "
                 "Fire the token on CANCEL, at the deadline, and when the "
                 "stream ends.")
@@ -68,8 +69,8 @@ async def cancel_stops_work(c):
     """Node 2 sends node 1 several requests whose handlers sleep for a minute.
     One request is cancelled, and some have a budget of 100 ms. Two requests
     are on a stream that breaks, and two are on a stream that delivers an
-    invalid header. Other calls must still be served. Finally, a request and
-    its CANCEL arrive together."""
+    invalid header. Other calls must still be served. Then up to 300 requests
+    are cancelled at once. Finally, a request and its CANCEL arrive together."""
     [seat] = await around(c, 1, 2)
     stream, spoiled = await seat.peer.dial(1), await seat.peer.dial(1)
     first = await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
@@ -106,6 +107,15 @@ async def cancel_stops_work(c):
     await c.until(all_stopped,
                   "when a stream ends, the handlers of its requests are "
                   "stopped", rule=HANDLERS, limit_s=10)
+
+    for count in backlogs(c.rng, count=2):
+        calls = [await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
+                 for _ in range(count)]
+        await seat.call(Service.ECHO, body=b"all have come")
+        for call in c.rng.sample(calls, count):
+            await seat.ask_on.send("CANCEL", Service.SLEEP, call)
+        await c.until(all_stopped, f"{count} CANCEL frames stop as many "
+                      "handlers", rule=HANDLERS, limit_s=10)
 
     await c.pause(1)  # it finds both at once
     last = await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
@@ -362,21 +372,21 @@ async def calls_itself(c):
 
 
 @cluster_test("Calls fail when their stream breaks, and work after redialling",
-              part="A", points=2, nodes=2, rule=CALLS,
+              part="A", points=2, nodes=2, config=ROOMY, rule=CALLS,
               hint="In rpc_stream_down, fail every call on that stream with "
                    "RPC_UNREACHABLE, forget the stream, and dial a new one. "
                    "Never treat the old stream as up again.")
 async def resets(c):
-    """Ten calls are waiting when their stream is reset. Then the streams are
+    """300 calls are waiting when their stream is reset. Then the streams are
     reset fifteen times in quick succession, sometimes during dialling."""
     await linked(c, 1, 2)
     await c.cmd(2, "SERVICE.GATE", "CLOSED")
-    order = await begin_all(c, 1, 10 * [
+    order = await begin_all(c, 1, 300 * [
         ("RPC.CALL", 2, "echo", "x", "TIMEOUT", LONG_MS)])
-    await until_served(c, 2, "echo", [10, 0, 0],
-                       "the handlers of ten requests have started")
+    await until_served(c, 2, "echo", [300, 0, 0],
+                       "the handlers of 300 requests have started")
     await c.reset(1, 2)
-    for _ in range(10):
+    for _ in range(300):
         check_answer(c, await order.answer(), "RPC_UNREACHABLE",
                      "outcome of a call whose stream was reset")
     with c.aside():

@@ -5,13 +5,14 @@ from __future__ import annotations
 from itertools import product
 from typing import Any
 
-from conclave import MAX_LENGTH, Failure, encode_frame, encode_request, test
+from conclave import (MAX_LENGTH, Failure, backlogs, encode_frame,
+                      encode_request, test)
 
 from .messages import Service
-from .words import (CALLS, CALM, FRAMES, MANY, MANY_MS, Seat,
+from .words import (CALLS, CALM, FRAMES, LONG_MS, MANY, MANY_MS, ROOMY, Seat,
                     all_at_once, around, begin, begin_all, check_answer,
                     cluster_test, expecting, fields, linked, peer_test,
-                    short, timed_out)
+                    short, timed_out, until_served)
 
 
 @test("A call reaches the named node and returns its reply", part="A", points=2,
@@ -195,11 +196,13 @@ async def any_order(c):
                      f"reply to call {i}")
 
 
-@cluster_test("100 concurrent calls succeed despite delays and reordering",
-              part="A", points=1, nodes=3, rule=CALLS)
+@cluster_test("Many concurrent calls succeed despite delays and reordering",
+              part="A", points=1, nodes=3, config=ROOMY, rule=CALLS)
 async def many_at_once(c):
     """Two nodes each make 50 concurrent calls to a third, over links that delay
-    and reorder frames and split them into chunks."""
+    and reorder frames and split them into chunks. Then node 1 has up to 300
+    calls waiting at node 2, while other calls pass them."""
+    await linked(c, 1, 2)
     await linked(c, 1, 3)
     await linked(c, 2, 3)
     await c.link("*", "*", jitter_ms=5, reorder=(0.3, 10), chunk=50)
@@ -210,6 +213,24 @@ async def many_at_once(c):
         for i in range(50):
             check_answer(c, await order.answer(30), f"{node}/{i}".encode(),
                          f"reply to call {i} of node {node}")
+    await c.heal()
+    await c.cmd(2, "SERVICE.GATE", "CLOSED")
+    waiting = []
+    for count in backlogs(c.rng):
+        numbers = range(len(waiting), max(count, len(waiting) + 1))
+        order = await begin_all(c, 1, [
+            ("RPC.CALL", 2, "echo", f"slow {i}", "TIMEOUT", LONG_MS)
+            for i in numbers])
+        waiting += [order] * len(numbers)
+        await until_served(c, 2, "echo", [len(waiting), 0, 0],
+                           f"{len(waiting)} requests are served concurrently")
+        for reply in await all_at_once(c, 1, count * [
+                ("RPC.CALL", 3, "echo", "quick", "TIMEOUT", LONG_MS)]):
+            check_answer(c, reply, b"quick", "reply to a call to node 3")
+    await c.cmd(2, "SERVICE.GATE", "OPEN")
+    for i, order in enumerate(waiting):
+        check_answer(c, await order.answer(30), b"slow %d" % i,
+                     f"reply to call {i} to node 2")
 
 
 @peer_test("A late or duplicate reply is dropped", part="A", points=3,

@@ -9,7 +9,7 @@ from conclave import (BUDGET_MS, CALL_ERRORS, OUTCOMES, WIDTH_HINT, any_bytes,
 from .messages import Service
 from .retry import if_reused, operation
 from .words import (CALM, FAILED, LONG_MS, MANY, MAX_BODY, ONCE,
-                    REFUSED, Seat, around, check_answer, cluster_test,
+                    REFUSED, ROOMY, Seat, around, check_answer, cluster_test,
                     linked, peer_test, served, short, until_served)
 
 LONG_BYTES = 10000  # of a reply that has to be remembered whole
@@ -136,13 +136,13 @@ async def check_remembered(c: Any, seat: Seat, sequence: int,
 
 
 @peer_test("A duplicate request waits for the first execution",
-           part="B", points=2, ids=[1, 2], peers=[2], rule=ONCE,
+           part="B", points=2, ids=[1, 2], peers=[2], config=ROOMY, rule=ONCE,
            hint="Record the operation before you run it, and run it under no "
                 "token (co_use(NULL)). Make duplicates wait until the "
                 "operation completes.")
 async def duplicate_waits(c):
-    """While the handler of an add is blocked, the same request arrives twice
-    more, once on another stream. Then the first request's stream breaks. A
+    """While the handler of an add is blocked, the same request arrives 300
+    more times, once on another stream. Then the first request's stream breaks. A
     second add is blocked too, until after its deadline. Both adds must run to
     completion, once each. In the simulator, they are blocked for a minute."""
     [seat] = await around(c, 1, 2)
@@ -153,8 +153,9 @@ async def duplicate_waits(c):
     two = {"client": 8, "sequence": 1, "amount": 3}
     await seat.ask(Service.ADD, first, **one)
     await until_served(c, 1, "add", [1, 0, 0], "the first execution starts")
+    streams = [None, other] + 298 * [None]
     again = [await seat.ask(Service.ADD, stream, budget_ms=BUDGET_MS, **one)
-             for stream in (None, other)]
+             for stream in streams]
 
     async def another_begins() -> bool:
         await seat.ask(Service.ADD, budget_ms=100, **two)
@@ -169,7 +170,7 @@ async def duplicate_waits(c):
              if (frame.type, frame.frm) == ("REPLY", 1)}
     await wait_out(c, 0)
     await c.cmd(1, "SERVICE.GATE", "OPEN")
-    for call, stream in zip(again, (None, other)):
+    for call, stream in zip(again, streams):
         reply = await seat.answered(call, stream)
         if reply["outcome"] != 0 and call not in early:  # It gave up later.
             reply = await seat.call(Service.ADD, **one)

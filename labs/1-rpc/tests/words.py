@@ -12,6 +12,8 @@ from conclave import (OUTCOMES, Failure, Frame, NoFrame, RespError, describe,
 
 # Keepalive stays out of the way of tests that are not about it.
 CALM = {"keepalive_ms": 3600000}
+# Admission control stays out of the way of a backlog.
+ROOMY = {**CALM, "serve_max": 1000}
 LONG_MS = 60000               # a deadline that no test waits for
 MANY_MS = 1 << 31             # one that 32 bits hold in ms, but not in us
 MANY = 10 ** 6 << 32          # two numbers so far apart are the same in 32 bits

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List
 
-from conclave import (WIDTH_HINT, Cluster, Follower, Speed,
+from conclave import (WIDTH_HINT, Cluster, Follower, Speed, backlogs,
                       check_ends_under_load, follow, long_durations_ms,
                       suspend)
 
@@ -209,12 +209,13 @@ async def late_rejection(c):
       points=1, peers=[2, 3], config=dict(SLOW, append_window=4),
       needs="commits", worlds=("sim",), rule=BUDGET)
 async def batches(c):
-    """1200 commands are proposed while no peer replies. At most append_window
-    requests may be in flight. Then the peers reply, and more entries are
-    waiting than fit into one request. Finally, a few large commands arrive one
-    by one while no peer replies."""
+    """Three commands are committed, and 1200 are proposed while no peer replies.
+    At most append_window requests may be in flight. Then the peers reply, and
+    more entries are waiting than fit into one request. Finally, a few large
+    commands arrive one by one while no peer replies."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
+    await propose_all(c, [b"first %d" % one for one in range(3)])
     await quiet(c, two, three)
     two.holding = three.holding = True
     start = len(two.appends)
@@ -402,35 +403,42 @@ async def requests_are_counted(c):
                  "carries leader_commit anyway.")
 
 
+async def _confirm_together(c: Cluster, two: Follower, three: Follower,
+                            count: int) -> None:
+    two.holding = three.holding = True
+    start = len(two.appends)
+    asked = [asyncio.ensure_future(c.log.confirm(1)) for _ in range(count)]
+    await c.sleep(300)
+    early = sum(task.done() and task.result() == "OK" for task in asked)
+    c.check(not early, expected="no CONFIRM returns OK while no peer replies",
+            observed=f"{early} of {count} did", violates="confirmed")
+    await two.release()
+    await three.release()
+    failed = sum(reply != "OK" for reply in await asyncio.gather(*asked))
+    c.check(not failed, expected=f"all {count} CONFIRM requests return OK",
+            observed=f"{failed} CONFIRM requests did not return OK")
+    sent = len(two.appends) - start
+    c.check(sent <= 10, expected="at most 10 AppendEntries per peer for all "
+                                 f"{count} requests",
+            observed=f"{sent} AppendEntries were sent to node 2",
+            hint="Let all callers that arrive before the next request is sent "
+                 "share that request.")
+
+
 @test("Concurrent await_leadership calls stay within the budget",
       part="B", points=1,
       peers=[2, 3], config=dict(SLOW, append_window=4),
       needs="commits", worlds=("sim",), rule=READS)
 async def rounds_are_shared(c):
-    """Sixty clients send CONFIRM at once while no peer replies. Then one client
-    sends CONFIRM repeatedly. A peer that is not needed for the majority must
-    still get its heartbeats. Finally, a CONFIRM must return while others keep
-    arriving."""
+    """Up to 300 clients send CONFIRM at once while no peer replies. Then one
+    client sends CONFIRM repeatedly. A peer that is not needed for the majority
+    must still get its heartbeats. Finally, a CONFIRM must return while others
+    keep arriving."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
-    two.holding = three.holding = True
-    start = len(two.appends)
-    asked = [asyncio.ensure_future(c.log.confirm(1)) for _ in range(60)]
-    await c.sleep(300)
-    await two.release()
-    await three.release()
-    replies = await asyncio.gather(*asked)
-    c.check(all(one == "OK" for one in replies), expected="all 60 CONFIRM "
-                                                          "requests return OK",
-            observed=f"{sum((one != 'OK' for one in replies))} CONFIRM "
-                     "requests did not return OK")
-    count = len(two.appends) - start
-    c.check(count <= 10, expected="at most 10 AppendEntries per peer for all "
-                                  "60 requests",
-            observed=f"{count} AppendEntries were sent to node 2",
-            hint="Let all callers that arrive before the next request is sent "
-                 "share that request.")
+    for count in backlogs(c.rng, count=3):
+        await _confirm_together(c, two, three, count)
     before = {seat: len(seat.appends) for seat in (two, three)}
     for _ in range(7):
         await c.sleep(c.config["heartbeat_ms"] / 2)

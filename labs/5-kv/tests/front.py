@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import itertools
 
-from conclave import (describe, describe_reply, encode_command, follow, leads,
-                      test)
+from conclave import (Cluster, backlogs, describe, describe_reply,
+                      encode_command, follow, leads, test)
 
 from . import _harm
 from .words import (BRISK, COMMANDS, FRONT, SLOW, WRITES, check_answer,
@@ -86,11 +86,27 @@ async def in_turn(c):
             violates=_harm.unsafe_if_wrong(c, b"new", replies[1]))
 
 
+async def _crowds(c: Cluster, node: int) -> None:
+    """Each command has a reply of its own, so that a mix-up shows."""
+    await c.link("*", "*", delay_ms=5)
+    for turn, count in enumerate(backlogs(c.rng, count=3)):
+        keys = {f"crowd {turn}.{number}": number for number in range(count)}
+        c.note(f"{count} connections send an INCRBY at once")
+        with c.story.quiet():
+            await asyncio.gather(*(says(c, node, number, "INCRBY", key, number)
+                                   for key, number in keys.items()))
+        reader = await c.client(node)
+        await reader.send(b"".join(encode_command("GET", key) for key in keys))
+        for key, number in keys.items():
+            _harm.check_value(c, key, b"%d" % number, await reader.reply())
+
+
 @test("Concurrent connections each get correct replies", part="B",
       points=1, nodes=3, config=BRISK, needs="sets_and_gets", rule=FRONT)
 async def connections(c):
     """Ten connections send thirty commands each, all at once. Every client
-    increments the same counter, and each client's replies must increase."""
+    increments the same counter, and each client's replies must increase. In the
+    simulator, 300 connections then write a key each, and one reads them all."""
     async def at_once(one, turn):
         async def client():
             mine = await c.client(one)
@@ -116,6 +132,8 @@ async def connections(c):
             observed=f"{len(set(together))} "
             "different replies",
             rule=COMMANDS)
+    if c.proxy.name == "sim":
+        await _crowds(c, await leader(c))
 
 
 @test("Commands may arrive in fragments, and invalid commands change "
