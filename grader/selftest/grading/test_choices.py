@@ -6,8 +6,7 @@ import unittest
 from pathlib import Path
 
 from conclave.language.choices import (CALL_ERRORS, any_bytes, backlogs,
-                                       sizes_up_to,
-                                       sparse_ids)
+                                       sizes_up_to, sparse_ids)
 
 ROOT = Path(__file__).resolve().parents[3]
 
@@ -34,6 +33,17 @@ class Choices(unittest.TestCase):
         self.assertEqual(sizes_up_to(64), [0, 1, 64])
         self.assertEqual(sizes_up_to(256), [0, 1, 256])
         self.assertEqual(sizes_up_to(70_000), [0, 1, 256, 65_536, 70_000])
+
+    def test_backlogs_rise_through_every_scale_to_the_limit(self):
+        drawn = set()
+        for seed in range(50):
+            low, middle, high, last = backlogs(random.Random(seed), 1000)
+            self.assertTrue(1 <= low <= 10 <= middle <= 100 <= high <= 1000)
+            self.assertEqual(last, 1000)
+            drawn.add(middle)
+        self.assertGreater(len(drawn), 20)
+        self.assertEqual(backlogs(random.Random(1), 1, count=2), [1, 1])
+        self.assertEqual(backlogs(random.Random(1), count=1), [300])
 
 
 if __name__ == "__main__":
