@@ -32,7 +32,8 @@ def sizes_up_to(limit: int) -> List[int]:
     return [size for size in (0, 1, 2 ** 8, 2 ** 16) if size < limit] + [limit]
 
 
-def backlogs(rng: random.Random, limit: int = 300, count: int = 4) -> List[int]:
+def backlogs(rng: random.Random, limit: int = 300,
+             count: int = 4) -> List[int]:
     """Rising numbers of things to keep pending at once. The last is the limit.
     Each other one is drawn from its own part of a logarithmic scale."""
     parts = count - 1

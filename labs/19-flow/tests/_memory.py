@@ -26,7 +26,8 @@ async def _taken(c: Cluster, node: int) -> int:
     return int(taken)
 
 
-async def _check_nothing_lost(c: Cluster, producer: int, consumer: int) -> None:
+async def _check_nothing_lost(c: Cluster, producer: int,
+                              consumer: int) -> None:
     """After a stall, a close shows whether the missing items are lost."""
     with c.story.quiet():
         await order(c, producer, "HALT")
@@ -37,9 +38,9 @@ async def _check_nothing_lost(c: Cluster, producer: int, consumer: int) -> None:
         (*_, taken, outcome), = await c.cmd(consumer, "QUEUES")
     c.check(outcome != b"CLOSED" or taken >= sent,
             "a receive returns CLOSED only after all items",
-            f"no item arrived after item {taken}, and after a close, a receive "
-            f"returned CLOSED although {sent} were sent", node=consumer,
-            violates="clean_end")
+            f"no item arrived after item {taken}, and after a close, a "
+            f"receive returned CLOSED although {sent} were sent",
+            node=consumer, violates="clean_end")
 
 
 async def fast_forward(c: Cluster, producer: int, consumer: int) -> int:

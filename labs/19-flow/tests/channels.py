@@ -146,8 +146,8 @@ async def random_turns(c: Cluster) -> None:
 async def closed_channel(c: Cluster) -> None:
     """A full channel is closed while senders wait, and an empty one while
     receivers wait. Then a close comes between two calls that serve a
-    waiter, and between a line of woken waiters and a new call. At last, it ends
-    lines of 300 calls."""
+    waiter, and between a line of woken waiters and a new call. At last, it
+    ends lines of 300 calls."""
     journal = Journal(c, NODE)
     channel = await Channel.make(c, journal, 0, 2)
     await channel.batch(*["send"] * 5)
