@@ -10,6 +10,7 @@ import sys
 from typing import Callable, Dict, Optional, Sequence
 
 from basics import privacy
+from basics.text import decode
 from conclave.course import course_staff
 
 from . import (autolab, classroom50, github, gradescope, markdown, prairielearn,
@@ -31,7 +32,7 @@ FORMS: Dict[str, Callable[[View], str]] = {
 def load(path: pathlib.Path) -> Result:
     """A result as grader/grade --json writes it. BadResult."""
     try:
-        result = json.loads(path.read_text(encoding="utf-8"))
+        result = json.loads(decode(path.read_bytes(), "it"))
         for lab in result["labs"]:
             for test in lab["tests"]:
                 for name in ("name", "title", "status", "score", "max_score"):

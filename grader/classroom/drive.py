@@ -27,6 +27,7 @@ import traceback
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
+from basics.text import decode
 from conclave.common import surroundings
 from conclave.course import documents, course_file
 from conclave.course.results import replace_file
@@ -95,7 +96,7 @@ class Settings:
     def read(path: pathlib.Path) -> "Settings":
         """Trouble says what is wrong with it."""
         try:
-            found: Dict[str, Any] = json.loads(path.read_text())
+            found: Dict[str, Any] = json.loads(decode(path.read_bytes(), "it"))
             for name in ("labs", "folders", "words"):
                 found[name] = tuple(found.get(name, ()))
             return Settings(**found)
