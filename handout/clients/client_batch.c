@@ -132,6 +132,9 @@ static void refuse_resp(const struct client_request *request, bool is_draining)
 {
     if (request->argc == 0)
         resp_error(request->reply, "ERR %s", read_error);
+    else if (is_draining &&
+             word_is(request->argv[0], "EVAL")) /* see kv_script.c */
+        resp_error(request->reply, "LOADING the node is shutting down");
     else if (is_draining)
         resp_error(request->reply, "ERR the node is shutting down");
     else

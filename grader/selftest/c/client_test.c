@@ -270,13 +270,14 @@ static void a_drain_lets_commands_end(void)
 
     fake_client_say(1, "HOLD 50\r\n");
     fake_shut_down();
-    CHECK_TEXT(fake_client_asks(1, "PING\r\n"), "");
+    CHECK_TEXT(fake_client_asks(1, "PING\r\nEVAL script 0\r\n"), "");
     fake_pass_ms(49);
     CHECK(!fake_is_stopped());
     fake_pass_ms(2);
     CHECK(fake_is_stopped());
     CHECK_TEXT(fake_client_heard(1),
-               ":50\r\n-ERR the node is shutting down\r\n");
+               ":50\r\n-ERR the node is shutting down\r\n"
+               "-LOADING the node is shutting down\r\n");
     CHECK_INT(co_count(), before);
 }
 

@@ -1,13 +1,18 @@
 """The scripts of lock libraries do what they say, however they are written;
 others are refused. Sentinel's questions are answered, browsers are not."""
 
+import asyncio
 import hashlib
 import socket
 import threading
+import unittest
 
 from real_cluster import RealCluster
+from sim_world import holds
 from store_client import Store
+from conclave import RespError, test
 from conclave.common import ports
+from conclave.common.resp import encode_command
 
 LIMIT_S = 200
 RELEASE = """
@@ -120,3 +125,39 @@ class Scripts(RealCluster):
         self.assertIn("1024 arguments", self.store("MGET", *["a"] * 1024))
         self.assertIn("1 MB", Store(self.port)("SET", "a", "x" * 2_000_000))
         self.assertIn("524288", Store(self.port)("SET", "a", "x" * 600_000))
+
+
+@test("A counter's script gets no ordinary error", points=1, nodes=3,
+      config={"pre_vote": 1, "write_rate": 20})
+async def counting(c):
+    """Every node is asked while leaders stop, and then while one is cut off.
+    After any error but LOADING, django-redis would count with GET and SET."""
+    replies = []
+
+    async def count(node, script):
+        client = await c.client(node)
+        await client.send(encode_command("EVAL", script, 1, "n", 1))
+        replies.append(await client.reply())
+        client.close()
+
+    leader, _ = await c.wait_for_leader()
+    await c.cmd(leader, "SET", "n", 0)
+    await asyncio.gather(*(count(node, ADD_IF_EXISTS)
+                           for node in [*c.ids] * 30))
+    client = await c.client(leader)
+    await client.send(encode_command("EVAL", ADD, 1, "n", 1) * 200)
+    await c.terminate(leader)
+    replies += [await client.reply() for _ in range(200)]
+    leader, _ = await c.wait_for_leader(unlike=leader)
+    await c.isolate(leader)
+    await count(leader, ADD)
+    causes = {" ".join(reply.split()[:2]) for reply in replies
+              if isinstance(reply, RespError)}
+    expected = {f"LOADING {cause}" for cause in ("MOVED", "BUSY", "LOST")}
+    c.check(expected <= causes <= expected | {"LOADING CLUSTERDOWN"},
+            expected=str(expected), observed=str(causes))
+
+
+class Counters(unittest.TestCase):
+    def test_no_refusal_makes_django_redis_fall_back(self):
+        holds(self, "kv", counting, [1, 2])

@@ -263,6 +263,22 @@ static void reply_add(const struct kv_ask *ask, struct wire_in *answers,
         kv_reply_number(ask, answers, out);
 }
 
+/* After an ordinary error, django-redis counts with GET and SET instead, which loses
+ * the counts of other clients. Its library reports LOADING as a failed connection. */
+static void put_as_loading(struct buf *out, struct bytes error)
+{
+    put_bytes(out, bytes_text("-LOADING "));
+    put_bytes(out, bytes_after(error, 1));
+}
+
+static bool is_try_again(struct bytes reply)
+{
+    struct bytes code = bytes_text("-TRYAGAIN");
+
+    return reply.len >= code.len &&
+           memcmp(reply.data, code.data, code.len) == 0;
+}
+
 /* The state machine can decide this alone, so concurrent calls need no retry. */
 static void await_add(struct call *call, struct client_request *request)
 {
@@ -272,6 +288,7 @@ static void await_add(struct call *call, struct client_request *request)
                                         .reply = reply_add};
     struct kv_list list = {0};
     struct buf answers = {0};
+    struct buf reply = {0};
 
     kv_ask_read_as(&call->ask, request, &word, &list);
     enum proposed proposed = await_conclave_rate_entry(request->client, &list);
@@ -279,11 +296,17 @@ static void await_add(struct call *call, struct client_request *request)
         proposed = kv_await(list.all, list.count, &answers);
     struct wire_in in = wire_in(buf_span(&answers));
     if (call->ask.wrong)
-        kv_reply_wrong(&call->ask, request->reply);
+        kv_reply_wrong(&call->ask, &reply);
     else if (proposed != PROPOSED_OK)
-        kv_reply_refusal(&call->ask, proposed, request->reply);
+        kv_reply_refusal(&call->ask, proposed, &reply);
     else
-        kv_reply(&call->ask, &in, request->reply);
+        kv_reply(&call->ask, &in, &reply);
+    if (!call->ask.wrong &&
+        (proposed != PROPOSED_OK || is_try_again(buf_span(&reply))))
+        put_as_loading(request->reply, buf_span(&reply));
+    else
+        put_bytes(request->reply, buf_span(&reply));
+    buf_free(&reply);
     buf_free(&answers);
     free(list.all);
 }
