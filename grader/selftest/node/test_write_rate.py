@@ -24,7 +24,8 @@ GROUPS = {1: [1, 2, 3], 2: [4, 5, 6]}
 
 
 def is_busy(reply):
-    return isinstance(reply, RespError) and reply.startswith(BUSY)
+    return isinstance(reply, RespError) and reply.startswith(
+        (BUSY, f"LOADING {BUSY}"))
 
 
 def expect(c, is_true, expected, observed):
@@ -45,6 +46,16 @@ async def rested_leader(c, **which):
     leader, _ = await c.wait_for_leader(**which)
     await c.sleep(1500)
     return leader
+
+
+async def saturate(c, leader, key):
+    """Reserves the burst and the next second. For the time of one token, other
+    writes are refused."""
+    await c.sleep(2100)
+    for _ in range(2):
+        client = await c.client(leader)
+        await client.send(encode_command("MSET", *[key, 1] * RATE))
+    await c.sleep(1)
 
 
 def random_writes(rng, key, size):
@@ -124,24 +135,26 @@ async def turns(c):
 
 @test("Every kind of write is refused", points=1, nodes=3, config=LIMITED)
 async def kinds(c):
-    """A write that is larger than the bucket passes, and leaves a debt."""
+    """Other clients have reserved every token of the next second."""
     leader = await rested_leader(c)
-    pairs = [word for n in range(4 * RATE) for word in (f"k{n}", 1)]
     session = await c.cmd(leader, "SESSION")
-    expect(c, await c.cmd(leader, "MSET", *pairs) == b"OK", "OK", "a refusal")
+    await c.cmd(leader, "SET", "k0", 1)
     writes = [("SET", "k0", 2), ("DEL", "k0"), ("RENAME", "k0", "new"),
               ("EXPIRE", "k0", 1, "NX"), ("FLUSHALL",), ("SESSION",),
               ("REQ", session, 1, "INCR", "k0"), ("EVAL", COUNT, 1, "k0", 1)]
     for words in writes:
+        await saturate(c, leader, "other")
         replies, took_ms = await pipeline(
             c, leader, [("GET", "k0"), words, ("GET", "k0")])
         expect(c, replies[::2] == [b"1", b"1"] and is_busy(replies[1])
                and took_ms < COMMIT_MS, f"only {words} is refused", replies)
+    await saturate(c, leader, "other")
     replies, _ = await pipeline(c, leader, [
         ("MULTI",), ("GET", "k0"), ("EXEC",),
         ("MULTI",), ("DEL", "k0"), ("EXEC",), ("GET", "k0")])
     expect(c, replies[2] == [b"1"] and is_busy(replies[5])
            and replies[6] == b"1", "only the second EXEC is refused", replies)
+    await saturate(c, leader, "other")
     line = await (await c.text(leader)).cmd("delete k0")
     expect(c, line == b"ERR_INTERNAL", "ERR_INTERNAL", line)
     moved = await c.cmd(leader % 3 + 1, "SET", "k0", 2)
@@ -151,11 +164,48 @@ async def kinds(c):
     expect(c, retried == 2, "the retry is executed once", retried)
 
 
+@test("No request blocks other writers", points=1, nodes=3, config=LIMITED)
+async def large(c):
+    """One client repeats the largest requests, and some that are too large."""
+    leader = await rested_leader(c)
+
+    def transaction(size):
+        return [("MULTI",), *[("SET", f"k{n}", 1) for n in range(size)],
+                ("EXEC",)]
+
+    for commands in transaction(RATE + 1), [("MSET", *["k0", 1] * 500)]:
+        replies, took_ms = await pipeline(
+            c, leader, [*commands, ("SET", "a", 1), ("GET", "k0")])
+        expect(c, str(replies[-3]).startswith("TOOLARGE write_rate")
+               and replies[-2:] == [b"OK", None] and took_ms < COMMIT_MS,
+               "only the large request is refused", replies[-3:])
+
+    async def repeat(commands, until_ms):
+        results = []
+        while c.now_ms() < until_ms:
+            replies, took_ms = await pipeline(c, leader, commands)
+            expect(c, took_ms < 1000 + COMMIT_MS, "no long wait", took_ms)
+            results.append(not isinstance(replies[-1], RespError))
+            await c.sleep(50)
+        return results
+
+    aborted = [("WATCH", "w"), ("SET", "w", 1), *transaction(RATE - 2)]
+    for commands in transaction(RATE), aborted:
+        until_ms = c.now_ms() + 6000
+        greedy, modest = await asyncio.gather(
+            repeat(commands, until_ms), repeat([("SET", "a", 1)], until_ms))
+        expect(c, sum(greedy) >= 3 and sum(modest) >= 5, "both clients write",
+               (greedy, modest))
+
+
 @test("An election allows no burst", points=1, nodes=3, config=LIMITED)
 async def election(c):
     """The leader hands over while a write waits for its token."""
     old = await rested_leader(c)
-    await pipeline(c, old, [("MSET", *["a", 1] * (RATE * 3 // 2))])
+    await pipeline(c, old, [("MSET", *["a", 1] * RATE)])
+    client = await c.client(old)
+    await client.send(encode_command("MSET", *["a", 1] * (RATE // 2)))
+    await c.sleep(1)
     waiting = asyncio.ensure_future(pipeline(c, old, [("INCR", "n")]))
     await c.sleep(50)
     start = c.now_ms()
@@ -196,7 +246,7 @@ async def groups(c):
     for replies, _ in floods:
         count = len([reply for reply in replies if not is_busy(reply)])
         expect(c, abs(count - 2 * RATE) <= 2, "two seconds of writes", count)
-    await c.cmd(first, "MSET", *[keys[0], 1] * (4 * RATE))
+    await saturate(c, first, keys[0])
     replies, _ = await pipeline(c, first, [("INCR", key) for key in keys])
     expect(c, is_busy(replies[0]) and str(replies[1]).startswith("MOVED"),
            "BUSY and MOVED", replies)
@@ -207,7 +257,7 @@ async def groups(c):
 @test("Transactions count where they write", points=1, groups=GROUPS,
       config=LIMITED)
 async def coordinators(c):
-    """Every node coordinates, and then one group has a debt."""
+    """Every node coordinates, and then one group has no tokens."""
     first, second = await two_groups(c)
     start = c.now_ms()
 
@@ -222,16 +272,18 @@ async def coordinators(c):
     most = RATE * (1 + (c.now_ms() - start) / 1000) + 1
     expect(c, 2 * RATE <= count <= most, f"up to {most} transactions", count)
 
-    await c.sleep(1500)
     free, busy = key_in(0, "free"), key_in(1, "busy")
-    await c.cmd(second, "MSET", *[busy, 1] * (10 * RATE))
-    replies, _ = await pipeline(c, first % 3 + 1, [
-        ("MGET", free, busy), ("TXN", "TRANSFER", 1, free, busy),
-        *[("MSET", *[free, 2] * RATE, busy, 2)] * 4,
-        ("MULTI",), ("DEL", busy), ("EXEC",)])
-    expect(c, replies[0] == [None, b"1"]
-           and all(map(is_busy, [*replies[1:-3], replies[-1]])),
-           "only the writes are refused", replies)
+    for commands in ([("TXN", "TRANSFER", 1, free, busy)],
+                     [("MULTI",), ("DEL", busy), ("EXEC",)],
+                     [("MSET", *[free, 2] * RATE, *[busy, 2] * 20)] * 4):
+        await saturate(c, second, busy)
+        replies, _ = await pipeline(c, first % 3 + 1, commands)
+        expect(c, all(is_busy(reply) or reply in (b"OK", b"QUEUED")
+                      and words[0] in ("MULTI", "DEL")
+                      for words, reply in zip(commands, replies)),
+               "the writes are refused", replies)
+    values = await c.cmd(first % 3 + 1, "MGET", free, busy)
+    expect(c, values == [None, b"1"], "the read is served", values)
     replies, took_ms = await pipeline(c, first, [("SET", free, 3)])
     expect(c, replies == [b"OK"] and took_ms < COMMIT_MS,
            "group 1 has kept its tokens", (replies, took_ms))
@@ -242,12 +294,12 @@ class WriteRate(unittest.TestCase):
         holds(self, "kv", shared, range(1, 4))
 
     def test_one_group(self):
-        for scenario in turns, kinds, election:
+        for scenario in turns, kinds, large, election:
             holds(self, "kv", scenario, [1])
 
     def test_shards(self):
         holds(self, "sharding", groups, [1])
 
     def test_transactions(self):
-        for scenario in groups, coordinators:
+        for scenario in groups, coordinators, large:
             holds(self, "transactions", scenario, [1])

@@ -3,14 +3,14 @@
  * `write_rate` in the configuration.
  *
  * The limit is a token bucket that holds one second of writes. A write takes a token
- * for each of its commands, or waits for one. If none is free within a second of its
- * arrival, it is refused before anything is done. A request that needs several tokens
- * waits only for the first, so that any size can pass; later writes repay the rest.
+ * for each of its commands, and waits for the last of them. If that is not free within a
+ * second of its arrival, or if it needs more than the bucket holds, it is refused before
+ * anything is done. The invariant: no token is promised for more than a second ahead.
  *
  * A new leader's bucket is empty, so that an election allows no extra burst.
  *
  * Only the front end asks for tokens. Reads, heartbeats, expiry, backups and shard
- * moves never do. The await_ functions return PROPOSED_OK or CONCLAVE_PROPOSED_THROTTLED.
+ * moves never do. The await_ functions return PROPOSED_OK or one of the two below.
  */
 #ifndef CONCLAVE_WRITE_RATE_H
 #define CONCLAVE_WRITE_RATE_H
@@ -19,6 +19,9 @@
 
 /* Nothing was done, because the write would have waited too long for a token. */
 #define CONCLAVE_PROPOSED_THROTTLED ((enum proposed)104)
+
+/* Nothing was done, because the write needs more tokens than the bucket holds. */
+#define CONCLAVE_PROPOSED_OVER_RATE ((enum proposed)105)
 
 /* What a sharded store sets before it starts. */
 struct conclave_rate_hooks {

@@ -298,9 +298,13 @@ static int run(struct client_request *requests[], int count)
     if (asks[0].await_alone) {
         asks[0].await_alone(&asks[0]);
         answered = 1;
-    } else if (await_conclave_rate_batch(asks, &taken, &list) != PROPOSED_OK) {
-        refuse(asks, taken, CONCLAVE_PROPOSED_THROTTLED, out);
-        answered = taken;
+    } else {
+        enum proposed proposed = await_conclave_rate_batch(asks, &taken, &list);
+
+        if (proposed != PROPOSED_OK) {
+            refuse(asks, taken, proposed, out);
+            answered = taken;
+        }
     }
     struct kv_retry retry = kv_retry_start(list.client);
     while (answered == 0) {

@@ -73,6 +73,11 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
                    "BUSY write_rate allows %u writes per second, and this one "
                    "would wait for over a second; nothing was done, try again",
                    node_config()->write_rate);
+    } else if (proposed == CONCLAVE_PROPOSED_OVER_RATE) {
+        resp_error(out,
+                   "TOOLARGE write_rate allows a request at most %u writes; "
+                   "nothing was done, send fewer at once",
+                   node_config()->write_rate);
     } else if (proposed == PROPOSED_GROUP_DOWN) {
         resp_error(out, "CLUSTERDOWN replica group %d %s; nothing was done",
                    kv_below.silent_group, silence_cause());

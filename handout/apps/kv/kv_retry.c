@@ -142,10 +142,11 @@ void await_kv_update(struct kv_ask *ask, const struct bytes keys[], int count,
         if (list.count == (uint32_t)count)
             continue;
         /* A retry does not wait again, or the keys could keep changing meanwhile. */
-        if (!has_tokens && await_conclave_rate_entry(ask->request->client,
-                                                     &list) != PROPOSED_OK) {
-            kv_reply_refusal(ask, CONCLAVE_PROPOSED_THROTTLED,
-                             ask->request->reply);
+        enum proposed admitted = has_tokens ? PROPOSED_OK
+                                            : await_conclave_rate_entry(
+                                                  ask->request->client, &list);
+        if (admitted != PROPOSED_OK) {
+            kv_reply_refusal(ask, admitted, ask->request->reply);
             progress = HAS_REPLIED;
             continue;
         }

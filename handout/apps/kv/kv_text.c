@@ -221,10 +221,10 @@ static int run(struct client_request *requests[], int count)
     if (!part.asks)
         node_fatal("out of memory for %d requests", count);
     read_part(requests, count, &part);
-    if (await_conclave_rate_batch(part.asks, &part.taken, &part.list) !=
-        PROPOSED_OK)
-        answered = put_outcomes(&part, CONCLAVE_PROPOSED_THROTTLED,
-                                bytes_of(NULL, 0));
+    enum proposed admitted = await_conclave_rate_batch(part.asks, &part.taken,
+                                                       &part.list);
+    if (admitted != PROPOSED_OK)
+        answered = put_outcomes(&part, admitted, bytes_of(NULL, 0));
     while (answered == 0) {
         struct buf answers = {0};
         enum proposed proposed = PROPOSED_OK;

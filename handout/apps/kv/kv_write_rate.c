@@ -49,6 +49,17 @@ static void refill(int64_t at_ns)
         next_token_ns = oldest_ns;
 }
 
+/* When the last of so many further tokens is free; for none, when the next one is. */
+static int64_t free_at_ns(uint32_t tokens)
+{
+    return next_token_ns + (tokens > 0 ? tokens - 1 : 0) * token_ns();
+}
+
+static bool is_over_rate(uint32_t tokens)
+{
+    return tokens > node_config()->write_rate;
+}
+
 bool conclave_rate_reserve(uint32_t tokens, uint64_t max_wait_us,
                            uint64_t *wait_us)
 {
@@ -58,8 +69,8 @@ bool conclave_rate_reserve(uint32_t tokens, uint64_t max_wait_us,
     int64_t at_ns = now_ns();
 
     refill(at_ns);
-    if (next_token_ns > at_ns)
-        *wait_us = (uint64_t)(next_token_ns - at_ns) / 1000;
+    if (free_at_ns(tokens) > at_ns)
+        *wait_us = (uint64_t)(free_at_ns(tokens) - at_ns) / 1000;
     if (*wait_us > max_wait_us)
         return false;
     next_token_ns += tokens * token_ns();
@@ -127,6 +138,8 @@ enum proposed await_conclave_rate(struct client *client, uint32_t tokens)
 {
     if (tokens == 0 || !is_limited())
         return PROPOSED_OK;
+    if (is_over_rate(tokens))
+        return CONCLAVE_PROPOSED_OVER_RATE;
     uint64_t now_us = node_now_us();
     uint64_t until_us = deadline_us(client);
     uint64_t wait_us;
@@ -157,30 +170,48 @@ enum proposed await_conclave_rate_transaction(struct client *client,
 
 /* ---- Pipelines ----------------------------------------------------------- */
 
+static uint32_t tokens_of(const struct kv_ask *ask, const struct kv_list *list)
+{
+    return count_tokens(list, ask->first, ask->count);
+}
+
+/* Whether a request can have its tokens by a time, or why not. */
+static enum proposed check_tokens(uint32_t tokens, int64_t until_ns)
+{
+    if (is_over_rate(tokens))
+        return CONCLAVE_PROPOSED_OVER_RATE;
+    return tokens > 0 && free_at_ns(tokens) > until_ns
+               ? CONCLAVE_PROPOSED_THROTTLED
+               : PROPOSED_OK;
+}
+
 /* Takes the tokens that are free by a time, for as many requests as they suffice.
  * Returns the number of those requests. */
 static int take_tokens(const struct kv_ask asks[], int count,
                        const struct kv_list *list, int64_t until_ns)
 {
     for (int i = 0; i < count; i++) {
-        uint32_t tokens = count_tokens(list, asks[i].first, asks[i].count);
+        uint32_t tokens = tokens_of(&asks[i], list);
 
-        if (tokens > 0 && next_token_ns > until_ns)
+        if (check_tokens(tokens, until_ns) != PROPOSED_OK)
             return i;
         next_token_ns += tokens * token_ns();
     }
     return count;
 }
 
+/* Counts the writes at the start of a batch for which check_tokens has one result. */
 static int count_leading_writes(const struct kv_ask asks[], int count,
-                                const struct kv_list *list)
+                                const struct kv_list *list, int64_t until_ns,
+                                enum proposed result)
 {
-    int writes = 0;
+    for (int i = 0; i < count; i++) {
+        uint32_t tokens = tokens_of(&asks[i], list);
 
-    while (writes < count &&
-           count_tokens(list, asks[writes].first, asks[writes].count) > 0)
-        writes++;
-    return writes;
+        if (tokens == 0 || check_tokens(tokens, until_ns) != result)
+            return i;
+    }
+    return count;
 }
 
 /* A read never shares the fate of a write that waits or is refused. */
@@ -196,17 +227,18 @@ enum proposed await_conclave_rate_batch(const struct kv_ask asks[], int *count,
 
     refill(at_ns);
     int taken = take_tokens(asks, *count, list, at_ns);
-    if (taken == 0 && next_token_ns > last_ns) {
-        taken = count_leading_writes(asks, *count, list);
-        proposed = CONCLAVE_PROPOSED_THROTTLED;
-    } else if (taken == 0) {
-        int64_t turn_ns = next_token_ns;
+    if (taken == 0) {
+        uint32_t tokens = tokens_of(&asks[0], list);
+        int64_t turn_ns = free_at_ns(tokens);
 
-        if (last_ns > turn_ns + TURN_NS)
-            last_ns = turn_ns + TURN_NS;
-        taken = take_tokens(asks, count_leading_writes(asks, *count, list),
-                            list, last_ns);
-        proposed = await_tokens(client, (uint64_t)(turn_ns - at_ns) / 1000);
+        proposed = check_tokens(tokens, last_ns);
+        taken = count_leading_writes(asks, *count, list, last_ns, proposed);
+        if (proposed == PROPOSED_OK) {
+            if (last_ns > turn_ns + TURN_NS)
+                last_ns = turn_ns + TURN_NS;
+            taken = take_tokens(asks, taken, list, last_ns);
+            proposed = await_tokens(client, (uint64_t)(turn_ns - at_ns) / 1000);
+        }
     }
     if (taken < *count)
         list->count = asks[taken].first;

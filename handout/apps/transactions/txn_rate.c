@@ -103,6 +103,13 @@ static int count_by_group(const struct kv_list *list,
     return groups;
 }
 
+/* When the first of so many tokens must be free, for the last to meet a deadline. */
+static uint64_t first_token_by_us(uint32_t tokens, uint64_t deadline_us)
+{
+    return deadline_us -
+           (tokens - 1) * UINT64_C(1000000) / node_config()->write_rate;
+}
+
 static enum proposed await_groups(const struct kv_list *list,
                                   uint64_t deadline_us, uint64_t *wait_us)
 {
@@ -112,12 +119,17 @@ static enum proposed await_groups(const struct kv_list *list,
     struct shard_deadline deadline;
     uint64_t start_us = 0;
 
+    for (int group = 1; group <= MAX_NODES; group++)
+        if (tokens[group] > node_config()->write_rate)
+            return CONCLAVE_PROPOSED_OVER_RATE;
     shard_deadline_open(&deadline);
     /* Asking for no token first keeps a busy group's refusals from using up the
      * other groups' tokens. */
     for (int group = 1; group <= MAX_NODES && has_several; group++)
         if (tokens[group] > 0 && proposed == PROPOSED_OK)
-            proposed = await_reserve(group, 0, deadline_us, &start_us);
+            proposed = await_reserve(
+                group, 0, first_token_by_us(tokens[group], deadline_us),
+                &start_us);
     for (int group = 1; group <= MAX_NODES; group++)
         if (tokens[group] > 0 && proposed == PROPOSED_OK)
             proposed = await_reserve(group, tokens[group], deadline_us,
