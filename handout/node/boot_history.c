@@ -10,6 +10,7 @@
 #include "conclave_addresses.h"
 #include "conclave_admission.h"
 #include "conclave_advice.h"
+#include "conclave_refill.h"
 #include "node.h"
 #include "raft.h"
 #include "retry.h"
@@ -192,6 +193,8 @@ static int await_serve_history(void *arg, const struct rpc_request *request,
                                get_rest(&in), &verdict);
     } else {
         outcome = put_history(peer, request->body, reply);
+        if (outcome == OK)
+            conclave_refill_note_log(peer, &summary);
     }
     if (outcome == OK)
         return OK;
@@ -307,6 +310,7 @@ void boot_history_start(void)
     if (!node_config()->pre_vote)
         return;
     history_load();
+    conclave_refill_start();
     is_verified = store_last_index() == 0;
     cond_init(&answered, "a comparison of histories");
     await_prevote = raft.await_prevote;

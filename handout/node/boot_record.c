@@ -15,7 +15,7 @@
 enum mark {
     MARK_COMMIT_INDEX,
     MARK_COMMIT_TERM,
-    MARK_REFILL_INDEX,
+    MARK_REFILL_INDEX, /* a log that ends before it is being refilled */
     MARK_LOST_INDEX,
     MARKS
 };
@@ -256,10 +256,10 @@ void conclave_note_commit(void)
         save(node_write_note);
 }
 
-void conclave_note_refill(uint64_t index)
+void conclave_note_refill(bool is_refilling)
 {
-    if (raise_mark(MARK_REFILL_INDEX, index))
-        save(conclave_write_note_first);
+    marks[MARK_REFILL_INDEX] = is_refilling ? UINT64_MAX : 0;
+    save(conclave_write_note_first);
 }
 
 bool conclave_is_refilling(void)

@@ -19,7 +19,8 @@
  * the earlier record would mislead:
  *
  *     a reset                 it would describe a deleted log
- *     the start of a refill   the partial log would look like an old copy
+ *     the start of a refill   the partial log would look like a whole one
+ *     the end of a refill     the node would wait for every voter after a restart
  *     a first leadership      it would share none with the cluster's. This includes a
  *                             leader's list that has none of the recorded ones
  *     a first commit          a cluster that was founded again could replace the log
@@ -78,10 +79,8 @@ void conclave_note_commit(void);
 /* The commit index, or the recorded one if that is higher. */
 uint64_t conclave_known_commit(void);
 
-/* Records that this directory replaces a lost one, which had entries up to an index. */
-void conclave_note_refill(uint64_t index);
-
-/* Whether the log has yet to reach that index. */
+/* Records whether this node is refilling (conclave_refill.h), and returns that. */
+void conclave_note_refill(bool is_refilling);
 bool conclave_is_refilling(void);
 
 #endif

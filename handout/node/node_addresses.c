@@ -132,7 +132,9 @@ static void reload_peers(struct client_request *request)
         node_fatal("out of memory for a configuration");
     char *text = ops->read_config(host, error, sizeof error);
 
-    if (text && conclave_config_reread(text, directory, fresh, error) == OK &&
+    if (text &&
+        conclave_config_reread(text, conclave_is_store(), directory, fresh,
+                               error) == OK &&
         check_vacancies(fresh, text, error) == OK)
         adopt_file(fresh, request->reply);
     else

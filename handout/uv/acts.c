@@ -12,6 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "folder.h"
+
 #define FILE_NAME  ".acts"
 #define HEAD_BYTES 29 /* of a record, before the bytes */
 #define LENGTH_AT  17 /* in a record */
@@ -88,7 +90,8 @@ int acts_open(struct acts *acts, int folder_fd, uint64_t incarnation,
               char *error, size_t error_bytes)
 {
     acts->fd = openat(folder_fd, FILE_NAME,
-                      O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+                      O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC,
+                      FOLDER_FILE_MODE);
     if (acts->fd >= 0 && ftruncate(acts->fd, whole_bytes(acts->fd)) == 0) {
         acts->is_on = true;
         acts_add(acts, ACT_START, 0, incarnation, NULL, 0);

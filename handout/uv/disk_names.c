@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "folder.h"
 #include "outcome.h"
 #include "trace.h"
 
@@ -125,7 +126,7 @@ int disk_create(struct host_disk *disk, const char *name,
     snprintf(hidden, sizeof hidden, HIDDEN_PREFIX "%llu",
              (unsigned long long)++disk->last_hidden);
     int fd = openat(disk->folder_fd, hidden,
-                    O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+                    O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, FOLDER_FILE_MODE);
     if (fd < 0) {
         trace_say("disk", "cannot create %s: %s", name, strerror(errno));
         return disk_outcome(errno);

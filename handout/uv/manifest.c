@@ -31,7 +31,7 @@ struct summary {
 
 static FILE *open_file(int folder_fd, const char *name, int flags)
 {
-    int fd = openat(folder_fd, name, flags | O_CLOEXEC, 0644);
+    int fd = openat(folder_fd, name, flags | O_CLOEXEC, FOLDER_FILE_MODE);
     FILE *file = fd < 0 ? NULL : fdopen(fd, flags == O_RDONLY ? "r" : "w");
 
     if (fd >= 0 && !file)

@@ -10,7 +10,5 @@ if __name__ == "__main__":
         addresses = map(ports.address, random.sample(block.ports, 8))
     print("# If one of these ports is taken, delete this file and run "
           f"make cluster-conf.\ncluster {os.getuid() + 1}")
-    print("# The store (lab 5 and later) needs PreVote; the other labs run "
-          "without it.\npre_vote 1\npre_vote_store_only 1")
     for node in "node 1", "node 2", "node 3", "# node 4":
         print(f"{node} listen={next(addresses)} client={next(addresses)}")

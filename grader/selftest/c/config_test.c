@@ -280,8 +280,9 @@ static const char *reread(const char *text)
 {
     static struct config fresh;
 
-    return conclave_config_reread(text, &config, &fresh, error) == OK ? ""
-                                                                      : error;
+    return conclave_config_reread(text, false, &config, &fresh, error) == OK
+               ? ""
+               : error;
 }
 
 static void rereading(void)

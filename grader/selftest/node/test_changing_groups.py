@@ -113,7 +113,7 @@ class OutdatedNodes(Nodes):
         super().write_config(node)
         path = self.where / f"{node}.conf"
         text = re.sub(f"node {self.lacks.get(node)} .*", "", path.read_text())
-        path.write_text(f"{text}pre_vote {self.pre_vote}\nfinish_ms 50\n")
+        path.write_text(f"{text}finish_ms 50\n")
 
     def output(self, node):
         return pathlib.Path(self.log(node)).read_text()

@@ -18,6 +18,7 @@ RECALL = 6  # the method, from docs/protocol.md
 GUIDE = (ROOT / "docs/running.md").read_text()
 SETTINGS = {key: int(value) for key, value in re.findall(
     r"(\w+) (\d+)", re.search(r"(?s)cluster 7\n(.*?)node 1", GUIDE)[1])}
+SETTINGS["pre_vote"] = 1  # the default only of a store that is started by hand
 SEEDS = range(1, 21 if IS_FULL else 3)
 
 

@@ -4,7 +4,6 @@ with a slow disk, and not when the record is lost."""
 import errno
 import os
 import pathlib
-import re
 import shutil
 import struct
 import subprocess
@@ -298,18 +297,43 @@ class WrittenConfigurations(unittest.TestCase):
             "-MOVED") for node in (1, 2)), "the follower redirects")
 
     def test_a_restored_cluster_has_pre_vote_unless_it_declines(self):
+        """Only PreVote allows so long an rpc_timeout_ms."""
         store = Machines(self, real_node("kv"),
-                         "cluster 7\nnode 1 listen= client=")
+                         "cluster 7\nrpc_timeout_ms 90\nnode 1 listen= client=")
         store.start(1)
         store.leader()
         store.stop(1)
-        for setting, expected in ("", "1"), ("pre_vote = 0", "0"):
-            store.settings = ["cluster 7", setting]
-            subprocess.run(
-                [store.program, "--config", store.copy_file(1), "--restore",
-                 "1", "--data", "new"], cwd=store.where, check=True,
-                capture_output=True)
-            text = (store.where / "new/cluster.conf").read_text()
-            self.assertEqual(re.findall(r"(?m)^pre_vote\W+(\d)$", text),
-                             [expected])
-            shutil.rmtree(store.where / "new")
+        subprocess.run(
+            [store.program, "--config", "1.conf", "--restore", "1", "--data",
+             "new"], cwd=store.where, check=True, capture_output=True)
+        shutil.rmtree(store.where / "1")
+        (store.where / "new/node-1").rename(store.where / "1")
+        text = (store.where / "new/cluster.conf").read_text()
+        store.settings = [line for line in text.splitlines()
+                          if not line.startswith("node")]
+        store.start(1)
+        self.assertEqual(store.ask_leader("GET", "probe"), "1")
+        store.stop(1)
+        store.settings.append("pre_vote = 0")
+        declined = subprocess.run(
+            [store.program, "--config", store.copy_file(1), "--id", "1",
+             "--data", "1"], cwd=store.where, capture_output=True, text=True,
+            timeout=LIMIT_S)
+        self.assertIn("rpc_timeout_ms is 90", declined.stderr)
+
+
+class Permissions(unittest.TestCase):
+    def test_only_its_owner_can_open_a_data_directory_to_a_group(self):
+        self.addCleanup(os.umask, os.umask(0))
+        store = Machines(self, real_node("kv"),
+                         "cluster 7\nnode 1 listen= client=")
+        directory = store.where / "1"
+        for before, after in (None, 0o700), (0o755, 0o700), (0o750, 0o750):
+            if before:
+                directory.chmod(before)
+            store.start(1)
+            store.leader()
+            store.stop(1)
+            self.assertEqual(directory.stat().st_mode & 0o777, after)
+        self.assertEqual({path.stat().st_mode & 0o777
+                          for path in directory.iterdir()}, {0o640})

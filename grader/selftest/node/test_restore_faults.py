@@ -144,15 +144,13 @@ class Restore(BackupCluster):
                    "--data", "new", preexec_fn=ignore)
         self.succeeds("--restore", "good", "--data", "new", preexec_fn=ignore)
 
-    def test_permissions_are_those_of_the_source(self):
-        for source, mode, modes in (("good", 0o600, {0o600, 0o700}),
-                                    ("good", 0o640, {0o640, 0o750}),
-                                    ("1", 0o700, {0o600, 0o700})):
+    def test_restored_directories_are_private(self):
+        for source, mode in ("good", 0o644), ("1", 0o755):
             (self.where / source).chmod(mode)
-            new = self.where / f"new-{mode}"
+            new = self.where / f"new-{source}"
             self.succeeds("--restore", source, "--data", new)
             self.assertEqual({stat.S_IMODE(one.stat().st_mode)
-                              for one in [new, *new.rglob("*")]}, modes)
+                              for one in [new, *new.glob("node-*")]}, {0o700})
 
     @unittest.skipUnless(shutil.which("strace"), "strace is missing")
     def test_a_restore_can_be_repeated_after_a_fault_at_any_sync(self):

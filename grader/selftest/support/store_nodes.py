@@ -56,6 +56,9 @@ class Nodes(Launcher):
     """Clients address a group, which stands for its leader. The nodes of group
     g are g, g + groups, and so on."""
 
+    # With PreVote, a follower that never times out would keep its leader.
+    pre_vote = 0
+
     def __init__(self, binary, where, groups, size=1):
         super().__init__(where)
         self.is_sharded = groups > 1
@@ -93,6 +96,7 @@ class Nodes(Launcher):
         timeout_ms = 2 * self.heartbeat_ms + 10 \
             if node in self.leaders.values() else NEVER_MS
         lines = [f"cluster {self.cluster}", "lock_ms 20",
+                 f"pre_vote {self.pre_vote}",
                  f"heartbeat_ms {self.heartbeat_ms}",
                  f"rpc_timeout_ms {self.heartbeat_ms - 1}",
                  f"election_min_ms {timeout_ms}",

@@ -1,0 +1,49 @@
+/*
+ * conclave_refill.h - what a deployed node may do after it has started without data.
+ *
+ * Such a node cannot tell a first start from a lost disk. It may have acknowledged entries,
+ * voted, and entered terms that it no longer knows of. It is *refilling*, also across
+ * restarts, until it has founded a cluster or caught up with a leader. Meanwhile, it relies on
+ * what the other voters have reported since this start (boot_compare.h):
+ *
+ *     to found    it supports a candidate without entries if no peer has any, and a
+ *                 majority, counting itself, has reported term 0
+ *     to vote     otherwise, every other voter must have reported, and the candidate's log
+ *                 must be behind none of theirs. If only a minority is refilling, the other
+ *                 voters can also elect a leader without this node
+ *     to follow   a leader may have been replaced with this node's lost vote. Every majority
+ *                 must therefore contain a voter that has its data and knows no later term,
+ *                 or all other voters must know none
+ *
+ * The invariant: while only a minority of the voters is refilling or still in term 0, no
+ * acknowledged write is lost.
+ *
+ * No function here suspends. All of them permit everything unless this node is refilling.
+ */
+#ifndef CONCLAVE_NODE_REFILL_H
+#define CONCLAVE_NODE_REFILL_H
+
+#include "boot_compare.h"
+#include "raft_msg.h"
+
+/* Called once, after history_load. */
+void conclave_refill_start(void);
+
+/* Records a comparison. A NULL verdict stands for a peer that does not serve History. */
+void conclave_refill_note_verdict(int peer,
+                                  const struct history_verdict *verdict);
+
+/* Records the end of a peer's log, which its own History requests state. */
+void conclave_refill_note_log(int peer, const struct history_summary *summary);
+
+/* Whether this node may grant a PreVote to a candidate, which may be itself. */
+bool conclave_refill_may_support(int candidate,
+                                 const struct request_vote *args);
+
+/* Whether it may give its vote. If that founds a cluster, the refill ends. */
+bool conclave_refill_admit_vote(int candidate, const struct request_vote *args);
+
+/* Whether it may store and acknowledge the entries of a term's leader. */
+bool conclave_refill_may_follow(int leader, uint64_t term);
+
+#endif
