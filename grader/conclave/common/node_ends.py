@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 KILLED = "is killed"  # by the test, whose steps already say so
 
 
-class OwnEnd(str):
+class OwnEnd(NamedTuple):
     """How a node ended by itself: at a crash point, or with node_fatal. A
-    shortened report keeps it, like a fault."""
+    shortened report keeps the lines that say so, like those of a fault."""
 
-    in_conversation = ""  # how a step of sim/explore/conversation.c says it
+    text: str  # it follows "node 1 "
+    in_conversation: str = ""  # the words of sim/explore/conversation.c

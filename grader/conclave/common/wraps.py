@@ -35,6 +35,6 @@ def describe(uptime: int) -> str:
 
 
 def note(clock: str, uptime: int) -> str:
-    """A step that every report of the run shows."""
-    return (f"note: In this run, {clock} {describe(uptime)}. If other seeds "
+    """What a reader must know about such a run."""
+    return (f"In this run, {clock} {describe(uptime)}. If other seeds "
             "pass, check that times from node_now_us are kept in a uint64_t.")

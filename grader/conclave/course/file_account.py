@@ -42,6 +42,16 @@ class Entry:
     work: Tuple[str, ...] = ()
     is_singular: bool = False   # The reason says "it", so it fits one file.
     is_forbidden: bool = False  # No lab code may do what the reason names.
+    ends_calls: bool = False    # A function that the code calls will not work.
+
+
+@dataclass(frozen=True)
+class Note:
+    """A remark on a submission, as a result file stores it."""
+
+    kind: str  # a Use in lower case, or one of submissions/findings.py
+    text: str
+    costs_points: bool = False  # It may explain lost points.
 
 
 @dataclass(frozen=True)
@@ -50,13 +60,16 @@ class Account:
     log: str = ""  # what the tools said about the files that were left out
 
     def notes(self) -> List[str]:
+        return [note.text for note in self.records()]
+
+    def records(self) -> List[Note]:
         """A paragraph on each problem, those of the needed files first."""
         entries = sorted(self.entries, key=lambda entry: not entry.is_needed)
-        notes = [f"{problem} {remedy}".strip()
-                 for problem, remedy in _paragraphs(entries)]
+        notes = [_note(group) for group in _groups(entries)]
         more = len(notes) - MAX_NOTES
         if more > 0:
-            notes[MAX_NOTES:] = [f"Further notes on files: {more}."]
+            notes[MAX_NOTES:] = [
+                Note("more", f"Further notes on files: {more}.")]
         return notes
 
     def lines(self) -> List[str]:
@@ -132,14 +145,27 @@ def listed(words: Sequence[str]) -> str:
 
 
 def _paragraphs(entries: Iterable[Entry]) -> List[Tuple[str, str]]:
-    """Each problem with its remedy. Files with a common cause share one."""
+    """Each problem with its remedy."""
+    return [(_problem(group), group[0].remedy) for group in _groups(entries)]
+
+
+def _note(group: Sequence[Entry]) -> Note:
+    first = group[0]
+    return Note(first.use.name.lower(),
+                f"{_problem(group)} {first.remedy}".strip(),
+                any(entry.is_needed or entry.is_forbidden or entry.ends_calls
+                    or entry.output for entry in group))
+
+
+def _groups(entries: Iterable[Entry]) -> List[List[Entry]]:
+    """Files with a common cause share a paragraph."""
     groups: Dict[Tuple[str, str, str], List[Entry]] = {}
     for entry in entries:
         if entry.reason:
             subject = entry.path if entry.is_singular else ""
             key = subject, entry.reason, entry.remedy
             groups.setdefault(key, []).append(entry)
-    return [(_problem(group), group[0].remedy) for group in groups.values()]
+    return list(groups.values())
 
 
 def _problem(group: Sequence[Entry]) -> str:
@@ -150,7 +176,6 @@ def _problem(group: Sequence[Entry]) -> str:
     action = "left out"
     if first.use is Use.REPLACED_BY_ORIGINAL:
         action = "replaced by the kit's own version"
-    # Class grading recognizes a loss of points by the word "since".
     text = (f"{listed(paths)} {'was' if len(paths) == 1 else 'were'} {action}"
             f"{', since' if first.is_needed else ' because'} {first.reason}.")
     if any(entry.use is Use.REPLACED_BY_STARTER for entry in group):

@@ -112,7 +112,7 @@ def _explained(trial: Trial, brief: TestResult, due: Sequence[Remembered],
     if result.passed:  # The node does not behave the same twice.
         return brief
     if trial.retiming or brief.seed not in (failure.seed for failure in due):
-        result.story.insert(0, f"note: {note}")
+        result.evidence.notes.insert(0, note)
     return result
 
 

@@ -313,7 +313,9 @@ class _Accounting:
         for (lab, function), (name, text) in remarks.items():
             if function not in self._explained_names:
                 path = self._labs[lab].path(name)
-                yield Entry(path, reason=f"{path}{text}", lab=lab)
+                yield Entry(path, reason=f"{path}{text}", lab=lab,
+                            ends_calls=self._salvage.calls.is_barred(
+                                lab, name, function))
 
     def _of_missing(self) -> Iterator[Entry]:
         for missing in self._salvage.lacking:
@@ -341,7 +343,7 @@ class _Accounting:
         return Entry(self._path(home.caller or home.path),
                      Use.USED if is_there else Use.ABSENT,
                      f"{missing.described(self._path)}. {outcome}",
-                     lab=home.stage)
+                     lab=home.stage, ends_calls=True)
 
 
 def _of_invisible(lab: str, taken: Taken, symbol: str) -> Optional[Entry]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Callable, Dict, List, Tuple
+from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple
 
 from ..common.node_ends import KILLED, OwnEnd
 from ..common.failure import Failure
@@ -23,18 +23,21 @@ _ENDS = ("stopped", "killed")  # that may be asked for
 
 def ending(end: str, how: str) -> str:
     """How a node ended, from the simulator's X line; it follows "node 1 "."""
+    if own := own_end(end, how):
+        return own.text
+    if end == "stopped":
+        return "exits on request"
+    return KILLED if end == "killed" else f"is stopped ({sim_end.lines_of(how)[0]})"
+
+
+def own_end(end: str, how: str) -> Optional[OwnEnd]:
+    """None unless the node ended by itself."""
     text = sim_end.lines_of(how)[0]
     if end == "fatal":
         return fatal_exit(text)
-    if end == "stopped":
-        return "exits on request"
-    if end == "killed" and text == end:
-        return KILLED
-    if end == "killed":
-        crash = OwnEnd(text.replace("crashed", "crashes"))
-        crash.in_conversation = text
-        return crash
-    return f"is stopped ({text})"
+    if end == "killed" and text != end:
+        return OwnEnd(text.replace("crashed", "crashes"), text)
+    return None
 
 
 class SimLife:
@@ -135,6 +138,8 @@ class SimNode(Node):
 
     def heard_end(self, end: str, how: str) -> None:
         """It has ended: trouble, unless that was asked for."""
+        if own := own_end(end, how):
+            self.own_ends.append(own)
         if end == "killed":
             self.kills.append(self._world.ends[-1])
         life = self.process

@@ -17,7 +17,6 @@ from conclave.engine import failure_memory, recheck, explore, reuse
 from conclave.engine.failure_memory import Remembered
 from conclave.engine.single import SingleTest
 from conclave.engine.trial import Trial, blank
-from conclave.reports import explanation
 from conclave.reports.report import Report
 from paths import ROOT
 from resolved import settings_of
@@ -87,7 +86,7 @@ class Seeds(WithMemory):
         self.grade(replay, {9})
         result = self.grade(replay, {4})
         self.assertEqual(result.replay, "--replay election/swarm:4")
-        self.assertEqual(explanation.notes_of(result),
+        self.assertEqual(result.evidence.notes,
                          ["Seed 9 passes now, but seed 4 fails."])
 
     def test_a_failure_that_does_not_repeat_still_fails(self):
@@ -199,7 +198,7 @@ class Timings(WithMemory):
             self.assertEqual(trial.memory.read_bytes(), remembered)
             self.assertEqual((result.status, result.seed),
                              (FAILED, first.seed))
-            self.assertIn("another timing", explanation.notes_of(result)[0])
+            self.assertIn("another timing", result.evidence.notes[0])
             self.assertEqual(recheck.run(trial, lucky).verdict,
                              result.verdict)
             replay = trial.replay_of(result)  # as in the debuggers

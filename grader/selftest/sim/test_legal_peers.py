@@ -50,6 +50,12 @@ def steps(plan, *words, schedule=None):
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
+def scene_with(ends):
+    """Takes the kind and the text of each of the simulator's X lines."""
+    return types.SimpleNamespace(own_ends=list(filter(None, (
+        sim_node.own_end(*end) for end in ends))))
+
+
 class LegalPeers(unittest.TestCase):
     def assert_in_order(self, wanted, told):
         rest = iter(told)
@@ -79,20 +85,17 @@ class LegalPeers(unittest.TestCase):
         for seed in range(1, 26):
             text = simulate("tell", "follower-disk", f"seed={seed}")
             told = re.findall(r"(?m)^Z \d+ (.*)", text)
-            scene = types.SimpleNamespace(ends=[
-                (0, 1, sim_node.ending(end, how)) for end, how
-                in re.findall(r"(?m)^X \d+ 1 (\w+) (.*)", text)])
+            scene = scene_with(re.findall(r"(?m)^X \d+ 1 (\w+) (.*)", text))
             wanted = [step for step in told if "crashed right after" in step]
             self.assertEqual(subjects._own_end_lines(scene, told), wanted)
             crashes += len(wanted)
         self.assertGreater(crashes, 0)
 
     def test_a_report_finds_an_exit_but_no_requested_end(self):
-        ends = [sim_node.ending(*end) for end in (
-            ("fatal", "a long message " * 9), ("killed", "killed"),
-            ("stopped", "stopped on request"))]
-        told = [f"node 1 {how}" for how in ends]
-        scene = types.SimpleNamespace(ends=[(0, 1, how) for how in ends])
+        ends = (("fatal", "a long message " * 9), ("killed", "killed"),
+                ("stopped", "stopped on request"))
+        told = [f"node 1 {sim_node.ending(*end)}" for end in ends]
+        scene = scene_with(ends)
         self.assertEqual(subjects._own_end_lines(scene, told), told[:1])
 
     def test_a_schedules_steps_have_a_crash_and_no_second_kill(self):

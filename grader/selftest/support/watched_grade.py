@@ -1,0 +1,68 @@
+"""Runs grader/grade, and fails if a stage changes its input or if printing
+starts a process. With `--reworded` first, every sentence in the Python code of
+the grader and the labs has other words."""
+
+import ast
+import importlib.machinery
+import pathlib
+import re
+import sys
+from unittest import mock
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+_STARTS = "subprocess.Popen", "os.fork", "os.posix_spawn", "os.system"
+# Commands and keys have none of these words, and patterns have a backslash.
+_SENTENCE = re.compile(r"(^| )(the|an?|is|are|was|not|of|that|its?|has) ")
+_WORD = re.compile(r"(?<![^ ])[A-Za-z][a-z]+(?![^ ])")
+
+
+def _reworded(loader, name, original=importlib.machinery.SourceFileLoader
+              .get_code):
+    """Each literal gets its own words, so no code can recognize another's."""
+    if not loader.path.startswith((f"{ROOT}/grader/conclave", f"{ROOT}/labs")):
+        return original(loader, name)
+    tree = ast.parse(loader.get_data(loader.path))
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Constant) and isinstance(node.value, str) \
+                and _SENTENCE.search(node.value) and "\\" not in node.value:
+            node.value = _WORD.sub(rf"\g<0>x{node.lineno}", node.value)
+    return compile(tree, loader.path, "exec", dont_inherit=True)
+
+
+def _without_changes(stage):
+    def watched(grade, *args):
+        before = repr(grade)
+        result = stage(grade, *args)
+        assert repr(grade) == before, f"{stage.__name__} changed its input"
+        print(f"watched {stage.__name__}")
+        return result
+    return watched
+
+
+def _without_processes(results):
+    def watched(report, located):
+        started = []
+        sys.addaudithook(
+            lambda event, _: event in _STARTS and started.append(event))
+        _without_changes(lambda located: results(report, located))(located)
+        assert not started, f"printing did {started}"
+    return watched
+
+
+def main(args):
+    sys.path.insert(0, str(ROOT / "grader"))
+    if args[0] == "--reworded":
+        importlib.machinery.SourceFileLoader.get_code = _reworded
+        args = args[1:]
+    from conclave import cli, pipeline
+    for owner, name in ((pipeline.points, "score"),
+                        (pipeline.examining, "examine"),
+                        (pipeline.examining, "explain"), (pipeline, "locate")):
+        setattr(owner, name, _without_changes(getattr(owner, name)))
+    with mock.patch.object(pipeline.Report, "results",
+                           _without_processes(pipeline.Report.results)):
+        return cli.main(args)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
