@@ -14,6 +14,7 @@ from conclave.demo.cluster import Folder
 from conclave.demo.commands import Commands
 from conclave.demo.lab import LabDemo
 from conclave.demo.pace import Pace
+from conclave.demo.prompt_client import PromptClient
 from conclave.demo.stage import LiveStage
 from conclave.demo.watch import Health, Watch
 from demo_driver import Demo
@@ -204,6 +205,22 @@ class Loads(unittest.IsolatedAsyncioTestCase):
 
 
 class Parts(unittest.TestCase):
+    def test_only_a_wait_that_cannot_end_by_itself_advises_a_reset(self):
+        for up in {1, 2, 3}, {1, 2}, {1}:
+            watch = Watch(dict.fromkeys((1, 2, 3), "unused:1"), LabDemo(),
+                          up.__contains__)
+            cluster = mock.MagicMock(ids=[1, 2, 3], reconfigured=set())
+            client = PromptClient(cluster, watch, None, None, None)
+            self.assertEqual("`reset`" in client.waiting_notice(), len(up) < 2)
+
+    def test_a_reset_forgets_the_clients_commands(self):
+        client = mock.Mock(in_flight=0, requests=["get a"])
+        cluster = mock.Mock(reconfigured=set(), is_damaged=False)
+        looks = mock.Mock(logs=mock.AsyncMock(return_value=[]))
+        asyncio.run(LiveStage(cluster, None, None, looks, None, client, None,
+                              None).reset())
+        self.assertEqual(client.requests, [])
+
     def test_a_lab_keeps_its_own_command_reset(self):
         async def obey(line):
             await commands.obey(line, True)

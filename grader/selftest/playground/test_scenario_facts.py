@@ -1,14 +1,18 @@
 """What is shown and checked is true: timers, counts, indexes, initial states
 and `expect` lines."""
 
+import html
 import itertools
 import random
+import re
 import unittest
 from dataclasses import replace
 
 from conclave.engine.trial import run_sim
+from conclave.picture import tables
 from conclave.playground import tours
-from conclave.scenarios import as_test, initial
+from conclave.playground.session import Session
+from conclave.scenarios import as_test, initial, labs
 from conclave.scenarios.syntax import parse
 from playing import alarms, graded, played, random_moves, reference
 
@@ -18,6 +22,31 @@ WRITTEN = "elect 1 2\nwrite 1 x\nreplicate 1 2\n"
 
 def node(text, number):
     return played(text).view["nodes"][number - 1]
+
+
+class Messages(unittest.TestCase):
+    def test_an_idle_wait_is_no_setback_for_later_moves(self):
+        def headings(text):
+            scenario = parse(text)
+            step = Session(reference()).step(scenario, scenario.stops()[-1])
+            return [heading for _, heading, _ in step["alerts"]]
+
+        idle = "crash 1\ncrash 2\ncrash 3\nstep\n"
+        self.assertEqual(headings(idle), ["This move did not succeed"])
+        self.assertEqual(headings(idle + "restart 1"), [])
+        self.assertEqual(headings(idle + "crash 1\nrestart 1"),
+                         ["An earlier move did not succeed"])
+
+    def test_a_long_reply_is_shown_whole(self):
+        reply = "ERR INCRBY works only on the key 'counter', and on no other"
+        view = {**played("heal").view, "clients": [(1, "INCRBY a 1", reply)]}
+        shown = re.findall(r'bold" [^>]*>([^<]*)',
+                           "".join(tables.draw(view)[1]))
+        self.assertIn(reply, html.unescape(" ".join(shown)))
+
+    def test_a_lab_without_a_node_is_not_said_to_be_missing(self):
+        with self.assertRaisesRegex(ValueError, "^the lab 12 has no node"):
+            labs.named("12")
 
 
 class Facts(unittest.TestCase):
