@@ -59,7 +59,7 @@ class MitOrder(unittest.TestCase):
         for page, heading in (("cli", "## grader/grade-class"),
                               ("cli", "For instructors:"),
                               ("troubleshooting", "## Running a course"),
-                              ("upgrading", "rubrics")):
+                              ("upgrading", "## Continue a course")):
             self.assertIn(heading, (ROOT / f"docs/{page}.md").read_text())
             self.assertNotIn(heading, self.read(f"docs/{page}.md"))
         self.assertRegex(self.read("docs/cli.md"),
