@@ -10,6 +10,7 @@ from typing import Dict, List, NamedTuple, Optional, Sequence, Set
 
 from basics.lab_names import name_of
 
+from ..common.failure import CRASHED
 from ..course import discover, tasks
 from ..course.results import LabResult, TestResult
 from ..course.tasks import Task
@@ -56,6 +57,8 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
         if steps.index(other) in lab.stub_steps:
             return Lead(unproven[0], "This test comes after "
                                      f"{other.name}, which still has a stub.")
+    if lead := _by_crash(lab, test, step):
+        return lead
     is_general = not step.code or \
         step not in tasks.owners(telling.assignment(lab).parent, test.name)
     if is_general and test.evidence.functions:
@@ -83,6 +86,20 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
         return Lead(step,
                     f"{step.name} is the first step with a failed {kind}.")
     return Lead(step, f"This test belongs to {step.name}.")
+
+
+def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Optional[Lead]:
+    """The code of a later step may crash in an earlier step's test."""
+    if not (lab.frontier and test.location and test.evidence.functions
+            and test.headline.status == CRASHED):
+        return None
+    function = test.evidence.functions[0]
+    for other in telling.required_steps(lab):
+        if function in other.new_code and other.line > step.line and \
+                function not in step.code and telling.is_written(lab, other):
+            return Lead(other, f"{frontier_sentence(lab)} The crash is in "
+                               f"{function[1]}, which {other.name} adds.")
+    return None
 
 
 def frontier_sentence(lab: LabResult) -> str:

@@ -107,8 +107,10 @@ def _place(grade: Grade, failure: Optional[Failure], guide: Guide, learn: str
     if place := guide.below(lab, step, test, checked):
         return _with_changes(guide, place, place.step, ())
     place = _at_failure(lab, test, learn)
-    if step and place.step and place.step.lab != step.lab and \
-            guide.passes(place.step):
+    # This grade has not run all checks of other labs and of later steps.
+    if step and place.step and (place.step.lab != step.lab
+                                or place.step.line > step.line) \
+            and guide.passes(place.step):
         place = _at(step, f"{place.reason} That step passes, and this test "
                           f"belongs to {step.name}.", learn)
     return _with_changes(guide, place, step,

@@ -102,7 +102,8 @@ class LegalPeers(unittest.TestCase):
         ends = [(at_us, 1, sim_node.ending("killed", how)) for at_us, how in (
             (1000, "killed"), (2000, "crashed right after it sent a frame"))]
         run = sim_replay.SeedRun(
-            types.SimpleNamespace(nodes={}, ends=ends),
+            types.SimpleNamespace(nodes={}, ends=ends,
+                                  record=types.SimpleNamespace(violations=[])),
             types.SimpleNamespace(actions=[sim_words.Action(1000, "kill 1")]),
             3000, types.SimpleNamespace(asked={}, conversation=[]))
         self.assertEqual([step.split(" s  ")[1] for step in run.steps()], [
