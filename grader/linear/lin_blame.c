@@ -125,13 +125,14 @@ static const struct step *first_misfit(const struct blame *blame,
     return misfit;
 }
 
-/* The first place in the order at which the wrong operation can take effect. */
+/* The first place in the order that is after the blamed operations, and at which
+ * the wrong one can take effect. */
 static uint32_t first_place(const struct blame *blame)
 {
     const struct cut *cut = &blame->cut;
     uint32_t place = cut->order_count;
 
-    while (place > 0 &&
+    while (place > 0 && !*blamed(blame, cut->order[place - 1].op) &&
            cut->order[place - 1].return_us >= blame->wrong->call_us)
         place--;
     return place;
@@ -153,7 +154,7 @@ static uint32_t find_misfit(const struct blame *blame, const struct step **step,
         bool is_last = place == cut->order_count ||
                        cut->order[place].op == blame->wrong;
 
-        if (place >= first)
+        if (place >= first || is_last)
             *step = first_misfit(blame, states, found);
         if (*step != NULL || is_last)
             break;

@@ -211,6 +211,11 @@ class Blame(unittest.TestCase):
         self.assertEqual(check_text(text, "--steps", steps // 3)[0], 2)
         self.assertLessEqual(len(self.violation(lines)["operations"]), 10)
 
+    def test_the_value_is_the_one_after_all_blamed_operations(self):
+        found = self.violation(["1 10 20 SET x a => OK", "1 30 50 SET x b => OK",
+                                "2 40 60 GETM x => b 1"])
+        self.assertEqual(found["state"], "b at version 2 or later")
+
     def test_a_torn_write_is_shown_with_the_read_that_saw_it(self):
         found = self.violation(["1 100 400 MSET x 1 y 1 => OK", "2 200 300 MGET x y => 1 nil"])
         self.assertEqual([one["request"] for one in found["operations"]],
