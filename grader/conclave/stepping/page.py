@@ -26,6 +26,7 @@ from ..engine.order import Order
 from ..engine.single import SingleTest
 from ..engine.trial import Trial, run_sim
 from ..explain import telling
+from ..observed.entry_history import COMMIT_RULES
 from ..reports import timeline
 from ..reports.pages import PageDirectory
 from ..reports.report import Report
@@ -35,6 +36,8 @@ from . import opening, steps
 from .dwarf import BadDwarf
 from .program import Program, Source
 from .recording import NotRecorded
+
+_COMMIT_RULES = (*COMMIT_RULES, "apply-committed")
 
 
 def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
@@ -121,6 +124,7 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
         has_waited=test.headline.waited, focus=wrong and wrong["focus"],
         cause=(evidence.vote_us, evidence.wrong_voter)
         if evidence.vote_us else None,
+        culprit=wrong and wrong["node"],
         until_us=None if until_ms is None else round(until_ms * 1000),
         linked=[(time_us, node) for time_us, node, _ in page["history"]],
         replies=[steps.Reply(bar["replied_us"] or 0, bar["node"],
@@ -128,8 +132,9 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
                  for bar in (page["contradiction"] or {}).get("bars", ())]))
     return {**data, "command": test.replay + "".join(
                 f" --record-lab {name}" for name in order.record_labs),
-            "openings": opening.choose(data, lines,
-                                       "is_pinned" in (wrong or {})),
+            "openings": opening.choose(
+                data, lines, "is_pinned" in (wrong or {}),
+                test.headline.broken in _COMMIT_RULES),
             "other_labs": [name_of(folder.name) for folder in recipe.copies
                            if folder.name not in stages]}
 

@@ -47,6 +47,7 @@ class Request:
     has_waited: bool = False        # the test timed out
     focus: Optional[Event] = None   # where to open if no step was wrong
     cause: Optional[Event] = None   # where to open even if one was
+    culprit: Optional[int] = None   # the node that the failure names
     until_us: Optional[int] = None  # where to open in any case
     linked: Sequence[Event] = ()
     replies: Sequence[Reply] = ()  # that are blamed; the last is wrong
@@ -165,6 +166,10 @@ def _focus(request: Request, run: Recording,
         return last, "waits"
     if request.focus is not None:
         return _step_at(upcalls, request.focus), "event"
+    if request.culprit is not None and not (
+            reason is Reason.ANSWER
+            and upcalls[number - 1].node == request.culprit):
+        return _step_at(upcalls, (request.end_us, request.culprit)), "last"
     if reason is Reason.ANSWER:
         return upcalls[number - 1].number, "answer"
     return last, "last"

@@ -48,6 +48,8 @@ class Recording(unittest.TestCase):
                 ("stats.ratio =", ("w", "stats.ratio", "0.5")),
                 ("stats.grid[1][2] =", ("w", "stats.grid[1][2]", "-400")),
                 ("memcpy(stats.label", ("w", "stats.label", '"<img/>!"')),
+                ("tenths =", ("l", "tenths", "0.30000000000000004")),
+                ("byte = 165", ("l", "byte", "165")),
                 ("sum += notes", ("r", "notes[1].vote", "2")),
                 ("sum += notes", ("l", "sum", "2")),
                 ("raft.role = role", ("w", "raft.role", "FOLLOWER"))):
@@ -68,6 +70,18 @@ class Recording(unittest.TestCase):
                    for one in recorded.values(RUN, visit)
                    if visit[1] == line and one[1].endswith("vote")}
         self.assertEqual(writers, {line_of(RUN, "notes[note_count++]")})
+
+    def test_libc_writes_also_the_bytes_that_it_leaves_unchanged(self):
+        writers = {step["visits"][at - one[4]][1]
+                   for step in RUN["steps"]
+                   for at, visit in enumerate(step.get("visits", ()))
+                   for one in recorded.values(RUN, visit)
+                   if one[:2] == ("r", "name[0]")}
+        self.assertEqual(writers, {line_of(RUN, "snprintf(name")})
+
+    def test_static_locals_of_one_name_are_told_apart(self):
+        self.assertEqual(len({name for name, *_ in RUN["variables"]
+                              if name.endswith("::hits")}), 2)
 
     def test_a_reply_after_a_sync_leads_to_the_turn_that_decided_it(self):
         reply = next(one for one in RUN["steps"] if one.get("sent")
@@ -359,6 +373,11 @@ class Openings(InBrowser):
                          r"in take_entries\(\), in upcall")
         self.check_random_use()
 
+    def test_a_wrong_commit_opens_at_the_line_that_decided_it(self):
+        self.open("old-term-counted", "figure_8")
+        self.assertIn("leader.c", self.text("#source h3"))
+        self.assertIn("set_commit(index)", self.text(".here code"))
+
     def test_figure_8_has_logs_and_its_history_is_links(self):
         data = self.open("old-term-counted", "figure8_swarm")
         self.assertIn("first wrong event", self.text("#answer"))
@@ -415,6 +434,7 @@ class Openings(InBrowser):
 
 class Page(InBrowser):
     def setUp(self):
+        self.browser.open("about:blank")  # A reload would keep the position.
         self.browser.open(PAGE.as_uri())
 
     def click_line(self, text):
@@ -472,6 +492,30 @@ class Page(InBrowser):
                       self.text("#answer"))
         self.browser.click("#answer .link")
         self.assertEqual(self.cursor()[1], caller)
+
+    def test_a_function_is_found_by_typing_and_escape_returns_the_keys(self):
+        self.press("f")
+        self.browser.do("Input.insertText", text="set_sm")
+        self.press("Enter")
+        self.assertEqual(self.cursor()[1], line_of(RUN, "void set_small"))
+        self.press("f", "Escape", "j")
+        self.assertEqual(self.cursor()[1], line_of(RUN, "stats.small = value"))
+
+    def test_a_reload_keeps_the_position(self):
+        self.click_line("stats.ratio =")
+        before = self.cursor()
+        self.browser.run("window.isOld = true; location.reload()")
+        self.browser.until("!window.isOld && document.documentElement"
+                           ".dataset.ready")
+        self.assertEqual(self.cursor(), before)
+
+    def test_all_is_offered_and_the_search_finds_an_arrow_by_its_label(self):
+        self.assertTrue(self.browser.run(
+            "document.getElementById('all').checkVisibility()"))
+        self.press("/")
+        self.browser.do("Input.insertText", text="vote? t5")
+        self.assertTrue(self.browser.run(
+            "timeline.frames.some((frame) => frame.shown)"))
 
     def test_when_did_this_run(self):
         self.click_line("never runs")

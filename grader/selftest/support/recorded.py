@@ -28,6 +28,7 @@ PLAN = "plan=election", "nodes=3", "seed=3"
 DIRECT = {"CONCLAVE_CACHE": ""}
 HOSTILE = "</script><img src=x onerror=document.title='hacked'>"
 SAMPLES = """\
+#include <stdio.h>
 /* %s */
 static struct {
     unsigned odd : 1;
@@ -44,11 +45,25 @@ static void set_small(int value)
     stats.small = value;
 }
 
+static int use_libc(int vote)
+{
+    static char name[16];
+    static int hits;
+    volatile double tenths = 0.1 + 0.2;
+    unsigned char byte = 165;
+
+    name[0] = 'n';
+    snprintf(name, sizeof(name), "n%%d", vote);
+    return ++hits + name[0] + byte + (int)tenths;
+}
+
 static int remember(uint64_t term, int vote)
 {
+    static int hits;
     struct note fresh = {term, vote};
     int sum = 0;
 
+    hits += use_libc(vote);
     notes = realloc(notes, (note_count + 1) * sizeof(*notes));
     notes[note_count++] = fresh;
     for (size_t i = 0; i < note_count; i++) {

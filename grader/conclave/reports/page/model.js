@@ -99,10 +99,16 @@ function readOthers(data) {
       { end: ended === null ? endUs : ended, ended, command, reply, attempt });
   (data.steps || []).forEach(([time, text], at) =>
     add("step", STEP, time, [], `${at + 1}. ${text}`, { number: at + 1, typed: text }));
-  for (const [time, node, does, text] of data.lives || [])
+  /* A node that ends has printed its last lines before, unless it starts again at once. */
+  const lives = data.lives || [];
+  const isLast = ([time, node, does]) => does === "end"
+    && !lives.some((other) => other[0] === time && other[1] === node && other[2] === "start");
+  const addLife = ([time, node, does, text]) =>
     add("life", LIFE, time, [node], `node ${node} ${text}`, { does });
+  lives.filter((life) => !isLast(life)).forEach(addLife);
   for (const [time, node, text] of data.logs || [])
-    add("log", OUTPUT, time, [node], `node ${node} logs: ${text}`);
+    add("log", OUTPUT, time, [node], `node ${node} logs: ${text.replace(/^ +at \S*\//, "at ")}`);
+  lives.filter(isLast).forEach(addLife);
   for (const [time, ended, node, does, words] of data.disks || [])
     add("disk", DISK, time, [node], `node ${node}'s disk: ${words}`,
       { end: ended === null ? time : ended, does, words });
