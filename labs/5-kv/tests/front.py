@@ -88,7 +88,7 @@ async def in_turn(c):
 
 async def _crowds(c: Cluster, node: int) -> None:
     """Each command has a reply of its own, so that a mix-up shows."""
-    await c.link("*", "*", delay_ms=5)
+    await c.link("*", "*", delay_ms=1)
     for turn, count in enumerate(backlogs(c.rng, count=3)):
         keys = {f"crowd {turn}.{number}": number for number in range(count)}
         c.note(f"{count} connections send an INCRBY at once")
