@@ -123,7 +123,7 @@ class Modes(InOpenDirectory):
         staff = staff_accounts.Staff(["colleague"],
                                      [(staff_accounts.USER, COLLEAGUE)])
         with privacy.private():
-            for name in "students/ann/result.json", "class.json", "thesis/text":
+            for name in "students/ann/result.json", "class.json", "thesis/a":
                 archive.replace(self.top / name, b"")
         self.assertFalse(existing_access.protect_results(self.top, staff))
         self.assertEqual(self.top.stat().st_mode & 0o777, 0o755)
