@@ -12,8 +12,9 @@ whether the frontier is begun. Signs of work only set its report's length:
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import replace
-from typing import Collection, List, Optional, Sequence
+from typing import Collection, Dict, List, Optional, Sequence
 
 from ..common.failure import CRASHED
 from ..course import tasks
@@ -22,6 +23,9 @@ from ..course.tasks import Task
 from . import telling
 from .student import LabWork, Student
 from .telling import check_of
+
+# By a step's label: whether each of its public tests has passed, in any run.
+Verdicts = Dict[str, List[bool]]
 
 
 def first_failure(lab: LabResult, steps: Collection[Optional[Task]]
@@ -55,7 +59,8 @@ def assess(lab: LabResult, student: Student) -> LabResult:
                if other.line < step.line]
     later = every[every.index(step) + 1:] if work.is_unfinished else []
     waiting = [*lab.skipped_steps, *(other.label for other in later)]
-    stub = _unchecked_stub(lab, work, step, earlier)
+    verdicts = _verdicts(lab)
+    stub = _unchecked_stub(lab, work, step, earlier, verdicts)
     sign = Work.STUB if stub else work.by_step.get(step.label, Work.EDITED)
     if test.headline.status == CRASHED or test.verdict.ran_away:
         sign = Work.UNCHANGED if sign is Work.STUB else Work.EDITED
@@ -65,12 +70,12 @@ def assess(lab: LabResult, student: Student) -> LabResult:
         waiting.append(step.label)
     rule = _violated_earlier(lab, earlier)
     are_checked = lab.is_checked and not (lab.has_unrun_checks or rule) and \
-        all(all(_verdicts(lab, other)) for other in earlier)
+        all(all(verdicts[other.label]) for other in earlier)
     return _waiting(replace(lab, frontier=Frontier(
         step.label, test.name, sign, len(earlier) if are_checked else None,
         rule, stub, [other.label for other in later
                      if other.label in work.with_new_code
-                     and not all(_verdicts(lab, other))])), waiting)
+                     and not all(verdicts[other.label])])), waiting)
 
 
 def settle(lab: LabResult) -> LabResult:
@@ -106,21 +111,23 @@ def test_of(lab: LabResult) -> TestResult:
 
 
 def _unchecked_stub(lab: LabResult, work: LabWork, step: Task,
-                    earlier: Sequence[Task]) -> str:
+                    earlier: Sequence[Task], verdicts: Verdicts) -> str:
     """The label of an earlier step whose check would probably fail first."""
     if lab.is_checked or step.label in work.with_new_code:
         return ""
     return next((other.label for other in earlier
                  if work.by_step.get(other.label) is Work.STUB
-                 and not any(_verdicts(lab, other))), "")
+                 and not any(verdicts[other.label])), "")
 
 
-def _verdicts(lab: LabResult, step: Task) -> List[bool]:
-    """Whether each public test of a step has passed, in any run."""
+def _verdicts(lab: LabResult) -> Verdicts:
     passed = {test.name for run in lab.runs for test in run.tests
               if test.passed}
-    return [test.name in passed for test in lab.counted.with_check
-            if not test.hidden and check_of(lab, test) == step]
+    verdicts: Verdicts = defaultdict(list)
+    for test in lab.counted.with_check:
+        if not test.hidden and (step := check_of(lab, test)):
+            verdicts[step.label].append(test.name in passed)
+    return verdicts
 
 
 def _violated_earlier(lab: LabResult, earlier: Collection[Task]) -> str:

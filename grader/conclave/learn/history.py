@@ -205,11 +205,6 @@ class History:
         return self._changes(self.store.read(checkpoint.number),
                              self.scope(checkpoint, step))
 
-    def edited(self, checkpoint: Checkpoint, folder: str) -> List[str]:
-        """The functions of one lab that differ from a checkpoint's."""
-        changes = self._changes(self.store.read(checkpoint.number), [folder])
-        return [name for change in changes for name in change.functions]
-
     def changes_since_start(self, step: Step) -> List[Change]:
         """How a step's lab differs from its starting files."""
         self._notice_update()

@@ -159,7 +159,9 @@ def _at_frontier(grade: Grade, guide: Guide, checked: Collection[str],
     doubtful = [lab for lab in labs
                 if lab.frontier and lab.frontier.work is Work.UNKNOWN]
     if place and not (on_route or doubtful):
-        return replace(place, reason=_reason(labs[-1]))
+        elsewhere = " Your route continues in another lab first."
+        return replace(place, reason=_reason(labs[-1])
+                       + (elsewhere if place.step else ""))
     lab = (doubtful or on_route)[0]
     assert lab.frontier
     step = frontier.labelled(lab, lab.frontier.first_stub or lab.frontier.step)
