@@ -9,13 +9,13 @@ import unittest
 import zipfile
 from unittest import mock
 
-from conclave import cli
 from conclave.command import upload
 from conclave.common import archive
 from conclave.common.failure import GraderError
 from conclave.course import trust
 from conclave.learn import main as learn
 from paths import ROOT
+from resolved import order_of
 
 FILES = {
     "2-election/election.c": (ROOT
@@ -77,11 +77,7 @@ class Archives(unittest.TestCase):
 
     def test_the_archive_and_its_directory_are_graded_in_the_sandbox(self):
         def order(*args):
-            with mock.patch.object(
-                    cli, "_grade",
-                    return_value=1) as grade, mock.patch("signal.signal"):
-                cli.main(["election", "--submission", *map(str, args)])
-            return grade.call_args[0][0]
+            return order_of("election", "--submission", *args)[0]
 
         first = order(self.pack(FILES))
         self.assertEqual((first.sandbox, order(first.folder).sandbox),
