@@ -299,7 +299,8 @@ class WrittenConfigurations(unittest.TestCase):
     def test_a_restored_cluster_has_pre_vote_unless_it_declines(self):
         """Only PreVote allows so long an rpc_timeout_ms."""
         store = Machines(self, real_node("kv"),
-                         "cluster 7\nrpc_timeout_ms 90\nnode 1 listen= client=")
+                         "cluster 7\nrpc_timeout_ms 90\n"
+                         "node 1 listen= client=")
         store.start(1)
         store.leader()
         store.stop(1)
