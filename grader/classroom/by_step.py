@@ -17,6 +17,7 @@ from typing import List, Sequence, Tuple
 from basics import on_disk, step_names
 from conclave.course.course_file import CourseFile
 
+from .common.notice import Notice, from_text
 from .common.trouble import Trouble
 from .marks.attempts import Attempts
 from .reports import closing, page, stuck
@@ -57,7 +58,7 @@ def _status(one: Graded) -> str:
 
 
 def write(out: pathlib.Path, inputs: Inputs,
-          labs: Sequence[str]) -> Tuple[List[str], List[str]]:
+          labs: Sequence[str]) -> Tuple[List[str], List[Notice]]:
     """Returns the lines for the terminal, and warnings."""
     checks = out / CHECKS
     current = pending.listed(checks)["submissions"]
@@ -90,5 +91,5 @@ def write(out: pathlib.Path, inputs: Inputs,
     lines += ["", f"For a lecture, without names: {out / stuck.PAGE}",
               f"For staff, by student: {out / stuck.TABLE}"]
     return lines, warnings + chosen + [
-        f"{label(one)} was not checked: {one.meta['pending']}"
+        from_text(f"{label(one)} was not checked: {one.meta['pending']}")
         for one in rows if one.meta.get("pending")]

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-import re
+from dataclasses import replace
 from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
-from .notice import Notice, identity_of
+from .notice import ABOUT, Names, Notice, identity_of, notice
+
+LISTING = "listing"  # Its facts are a summary, its items and an ending.
 
 # For each kind of warning about one student: the cause and its remedy, and
 # what to list of each warning's facts. about() adds the student as the first.
@@ -130,6 +132,14 @@ _SUMMARIES: Dict[str, Tuple[str, str]] = {
         "the grades of these partners differ, so Gradescope will show the "
         "points of their team. Correct the scores in your gradebook",
         "{0} has {1:g}, not {2:g}"),
+    "not-a-submission": (
+        "these files were ignored, because they are not submissions", "{0}"),
+    "symbolic-link": (
+        "these symbolic links were ignored. Replace each with the file or "
+        "directory itself", "{0}"),
+    "no-clone": (
+        "scores.csv has a submission of these students, but no clone belongs "
+        "to it. Download the assignment again", "{0}"),
     "unused-entry": ("these entries were not used", "{0}"),
     "unused-row": ("these rows were not used", "{0}"),
     "text-for-points": ("these cells were not used, because they are not "
@@ -188,19 +198,6 @@ _SUMMARIES: Dict[str, Tuple[str, str]] = {
         "date, and the push decides. To use another time, give it with "
         "--roster", "{0}: committed {1:%F %T}, pushed {2:%F %T}")}
 
-# The same for warnings that class.json stores as text. The pattern's group is
-# what to list.
-_STORED = (
-    (r"(.+) was ignored: it is not a submission",
-     "these files were ignored, because they are not submissions"),
-    (r"(.+) was ignored: it is a symbolic link; .*",
-     "these symbolic links were ignored. Replace each with the file or "
-     "directory itself"),
-    (r"scores\.csv has a submission of (.+), but no clone .*",
-     "scores.csv has a submission of these students, but no clone belongs to "
-     "it. Download the assignment again"))
-_UNREAD_TIMES = "Brightspace's download was not recognized"
-
 
 class _Effect(NamedTuple):
     """A kind of warning that becomes a sentence of its cause's warning, if
@@ -214,7 +211,7 @@ class _Effect(NamedTuple):
 
 _EFFECTS = {
     "untimed": _Effect(
-        ("not-listed", "not-in-gradebook"),
+        ("not-listed", "not-in-gradebook", "unread-times"),
         "Also, no submission time is known for {}, so they count as on time",
         0),
     "time-without-work": _Effect(
@@ -227,63 +224,19 @@ _EFFECTS = {
         lists_students=False)}
 
 
-class Grouped(str):
-    """The text of a warning, with the parts that the class page sets apart."""
-
-    summary: str
-    items: Sequence[str]
-    ending: str
-
-
-class NameList(str):
-    """A fact that lists students."""
-
-    names: Sequence[str]
-
-
-def name_list(names: Sequence[str]) -> NameList:
-    text = NameList("; ".join(names))
-    text.names = names
-    return text
-
-
-class Reason(str):
-    """Why a student is pending. Students with an equal `summary` share a
-    warning, which lists the `detail` of each."""
-
-    summary: str
-    detail: str
-
-
-def reason(text: str, summary: str, detail: str = "") -> Reason:
-    found = Reason(text)
-    found.summary, found.detail = summary, detail
-    return found
-
-
-def with_ending(text: str, ending: str) -> str:
-    if isinstance(text, Reason):
-        return reason(text + ending, text.summary, text.detail + ending)
-    return text + ending
-
-
 class _Part(NamedTuple):
     cause: str  # Warnings with an equal one are joined.
     summary: str
     item: str
 
 
-def _part(text: str) -> Optional[_Part]:
-    if not isinstance(text, Notice):
-        for pattern, summary in _STORED:
-            match = re.fullmatch(pattern, text)
-            if match:
-                return _Part(pattern, summary, match[1])
+def _part(warning: Notice) -> Optional[_Part]:
+    kind, facts = warning.kind, warning.facts
+    if warning.is_settled:
         return None
-    kind, facts = text.kind, text.facts
-    if kind == "about":
+    if kind == ABOUT:
         subject, inner = facts
-        if not (isinstance(inner, Notice) and inner.kind in _SUMMARIES):
+        if inner.kind not in _SUMMARIES:
             return _Part(identity_of(inner), str(inner), str(subject))
         kind, facts = inner.kind, (subject, *inner.facts)
     if kind not in _SUMMARIES:
@@ -292,44 +245,37 @@ def _part(text: str) -> Optional[_Part]:
         facts = facts[0], str(facts[1]).partition("; ")[0]
     summary, item = _SUMMARIES[kind]
     return _Part(kind, summary, item.format(
-        *facts, text=text.removesuffix(text.advice),
+        *facts, text=replace(warning, advice=""),
         all=" and ".join(f"{name}, days late: {days}"
                          for name, days in zip(facts[::2], facts[1::2]))))
 
 
-def _kind(text: str) -> str:
-    return text.kind if isinstance(text, Notice) else ""
-
-
-def _listed(group: Sequence[str], fact: int) -> List[str]:
+def _listed(group: Sequence[Notice], fact: int) -> List[str]:
     """The names in one fact of each warning."""
     names: List[str] = []
-    for text in group:
-        assert isinstance(text, Notice)
-        value = text.facts[fact]
-        names += value.names if isinstance(value, NameList) else [str(value)]
+    for warning in group:
+        value = warning.facts[fact]
+        names += value.labels if isinstance(value, Names) else [str(value)]
     return names
 
 
-def _explains(cause: str, group: Sequence[str]) -> bool:
-    if cause.startswith(_UNREAD_TIMES):
-        return _kind(group[0]) == "untimed"
-    effect = _EFFECTS[_kind(group[0])]
-    if _kind(cause) not in effect.causes:
+def _explains(cause: Notice, group: Sequence[Notice]) -> bool:
+    effect = _EFFECTS[group[0].kind]
+    if cause.kind not in effect.causes:
         return False
-    return not effect.lists_students or \
+    return not effect.lists_students or cause.kind == "unread-times" or \
         set(_listed(group, effect.fact)) <= set(_listed([cause], -1))
 
 
-def by_cause(warnings: Sequence[str]) -> List[List[str]]:
+def by_cause(warnings: Sequence[Notice]) -> List[List[Notice]]:
     """In the order in which each cause first appears. A group's effects come
     after its cause."""
-    groups: Dict[object, List[str]] = {}
-    for at, text in enumerate(warnings):
-        part = _part(text)
-        groups.setdefault(part.cause if part else at, []).append(text)
+    groups: Dict[object, List[Notice]] = {}
+    for at, warning in enumerate(warnings):
+        part = _part(warning)
+        groups.setdefault(part.cause if part else at, []).append(warning)
     for key, group in list(groups.items()):
-        if _kind(group[0]) not in _EFFECTS:
+        if group[0].kind not in _EFFECTS:
             continue
         for other in groups.values():
             if _explains(other[0], group):
@@ -338,32 +284,35 @@ def by_cause(warnings: Sequence[str]) -> List[List[str]]:
     return list(groups.values())
 
 
-def _with_effects(cause: str, effects: Sequence[str]) -> str:
-    students = set(_listed([cause], -1)) if _kind(cause) else set()
-    sentences = [cause]
-    for kind in dict.fromkeys(map(_kind, effects)):
+def _effects(cause: Notice, effects: Sequence[Notice]) -> str:
+    students = set(_listed([cause], -1))
+    text = ""
+    for kind in dict.fromkeys(warning.kind for warning in effects):
         effect = _EFFECTS[kind]
-        names = _listed([text for text in effects if _kind(text) == kind],
-                        effect.fact)
+        names = _listed([warning for warning in effects
+                         if warning.kind == kind], effect.fact)
         if not effect.lists_students:
             listing = " or ".join(f"'{name}'" for name in names)
         else:
             listing = "them" if set(names) == students else "; ".join(names)
-        sentences.append(effect.sentence.format(listing))
-    return ". ".join(sentences)
-
-
-def joined(group: Sequence[str], ending: str = "") -> str:
-    """One of by_cause()'s groups as one warning."""
-    if _kind(group[-1]) in _EFFECTS and _kind(group[0]) not in _EFFECTS:
-        return _with_effects(group[0], group[1:]) + ending
-    parts = list(filter(None, map(_part, group)))
-    if len(group) == 1 and not (parts and parts[0].cause == "refused"):
-        return group[0] + ending
-    return with_list(parts[0].summary, [part.item for part in parts], ending)
-
-
-def with_list(summary: str, items: Sequence[str], ending: str = "") -> str:
-    text = Grouped(f"{summary}: {'; '.join(items)}{ending}")
-    text.summary, text.items, text.ending = summary, items, ending
+        text += f". {effect.sentence.format(listing)}"
     return text
+
+
+def joined(group: Sequence[Notice], ending: str = "") -> Notice:
+    """One of by_cause()'s groups as one settled warning."""
+    first, *others = group
+    parts = list(filter(None, map(_part, group)))
+    if group[-1].kind in _EFFECTS and first.kind not in _EFFECTS:
+        found = notice("joined", "{}{}", first,
+                       _effects(first, others) + ending)
+    elif others or parts and parts[0].cause == "refused":
+        found = with_list(parts[0].summary, [part.item for part in parts],
+                          ending)
+    else:
+        found = notice("joined", "{}{}", first, ending)
+    return replace(found, is_settled=True, parts=tuple(group))
+
+
+def with_list(summary: str, items: Sequence[str], ending: str = "") -> Notice:
+    return notice(LISTING, "{}: {}{}", summary, Names(items, ()), ending)

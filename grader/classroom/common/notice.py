@@ -1,42 +1,124 @@
-"""A warning whose identity does not depend on its wording."""
+"""A warning as a record. It becomes a sentence only where it is shown."""
 
 from __future__ import annotations
 
-from typing import Iterable, List, Tuple
+import functools
+from dataclasses import dataclass, replace
+from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
+
+ABOUT = "about"  # Its facts are a subject and another Notice.
+TEXT = ""        # Its only fact is a text, from which its code follows.
 
 
-class Notice(str):
-    """The text of a warning. Its --reviewed code follows from its kind and its
-    facts, so the template may be reworded, but the kind must never change."""
+@dataclass(frozen=True)
+class Names:
+    """A fact that names students."""
+
+    labels: Sequence[str]
+    students: Sequence[str]  # their directories
+    joint: str = "; "
+
+    def __str__(self) -> str:
+        return self.joint.join(self.labels)
+
+
+@dataclass(frozen=True, eq=False)
+class Notice:
+    """Its --reviewed code follows from its kind and its facts, so the template
+    may be reworded, but the kind must never change."""
 
     kind: str
-    facts: Tuple[object, ...]
+    template: str
+    facts: Tuple[Any, ...]
+    advice: str = ""  # A summary of several warnings has its own.
     code_facts: Tuple[object, ...] = ()  # If any, the code follows from these.
-    advice = ""  # Its ending, if the summary of several warnings has its own.
+    students: Optional[Sequence[str]] = None  # if no fact names them
+    is_settled: bool = False          # It has its code, or needs none.
+    parts: Tuple[Notice, ...] = ()    # the warnings that it stands for
+
+    @functools.cached_property
+    def _text(self) -> str:
+        return self.template.format(*self.facts) + self.advice
+
+    def __str__(self) -> str:
+        return self._text
+
+    def __format__(self, spec: str) -> str:
+        return format(self._text, spec)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Notice) and self._text == other._text
+
+    def __hash__(self) -> int:
+        return hash(self._text)
+
+    def settled(self) -> Notice:
+        return replace(self, is_settled=True)
+
+    def identified_by(self, *facts: object) -> Notice:
+        """With a code that depends on facts which the text does not show."""
+        return replace(self, code_facts=facts)
+
+    def as_json(self) -> Dict[str, Any]:
+        """Only for facts that are JSON values."""
+        return {"kind": self.kind, "template": self.template,
+                "facts": self.facts, "students": self.students}
 
 
-def notice(kind: str, template: str, *facts: object, advice: str = "") -> str:
-    text = Notice(template.format(*facts) + advice)
-    text.kind, text.facts, text.advice = kind, facts, advice
-    return text
+@dataclass(frozen=True)
+class Reason:
+    """Why a student is pending. Students with an equal `summary` share a
+    warning, which lists the `detail` of each."""
+
+    text: str
+    summary: str = ""
+    detail: str = ""
+
+    def __str__(self) -> str:
+        return self.text
+
+    def with_ending(self, ending: str) -> Reason:
+        return Reason(self.text + ending, self.summary, self.detail + ending)
 
 
-def identified_by(text: str, *facts: object) -> str:
-    """A notice whose code depends on facts that its text does not show."""
-    assert isinstance(text, Notice)
-    text.code_facts = facts
-    return text
+def notice(kind: str, template: str, *facts: object, advice: str = "",
+           students: Optional[Sequence[str]] = None) -> Notice:
+    return Notice(kind, template, facts, advice, students=students)
 
 
-def about(subject: object, texts: Iterable[str]) -> List[str]:
+def from_text(text: object) -> Notice:
+    return notice(TEXT, "{}", str(text))
+
+
+def about(subject: object, notices: Iterable[Notice]) -> List[Notice]:
     """Starts each warning with the student or the file that it concerns."""
-    return [notice("about", "{}: {}", subject, text) for text in texts]
+    return [notice(ABOUT, "{}: {}", subject, inner) for inner in notices]
 
 
 def identity_of(fact: object) -> str:
-    """Text that is no Notice, such as a stored refusal, identifies itself."""
     if isinstance(fact, Exception) and fact.args:
         fact = fact.args[0]
-    if isinstance(fact, Notice):
+    if isinstance(fact, Notice) and fact.kind != TEXT:
         return f"{fact.kind}({'|'.join(map(identity_of, fact.facts))})"
     return str(fact)
+
+
+def causes(warnings: Iterable[Notice]) -> List[Notice]:
+    """The single warnings behind those that a review has joined."""
+    return [cause for warning in warnings
+            for cause in causes(warning.parts) or [warning]]
+
+
+def kind_of(warning: Notice) -> str:
+    """Whatever it is about."""
+    return kind_of(warning.facts[1]) if warning.kind == ABOUT else warning.kind
+
+
+def students_of(warning: Notice) -> Optional[List[str]]:
+    """None if the warning does not say whom it concerns."""
+    if warning.students is not None:
+        return list(warning.students)
+    lists = [fact.students if isinstance(fact, Names) else students_of(fact)
+             for fact in warning.facts if isinstance(fact, (Names, Notice))]
+    known = [students for students in lists if students is not None]
+    return [name for names in known for name in names] if known else None

@@ -15,8 +15,7 @@ from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
 from basics import on_disk
 
-from ..common.grouping import name_list
-from ..common.notice import notice
+from ..common.notice import Names, Notice, notice
 from ..common.trouble import Trouble
 from ..ledger.postings import Posting, Request
 from ..marks import deadlines
@@ -26,7 +25,7 @@ from ..reports.standing import Class
 from ..results import store
 from ..results.store import Graded
 from ..roster import enrollment, matching
-from ..roster.identity import label
+from ..roster.identity import label, named
 from ..roster.people import (BRIGHTSPACE, CANVAS, MOODLE, UNASSIGNED, Person,
                              Roster)
 
@@ -39,7 +38,7 @@ class Filled:
 
     data: bytes = b""
     count: int = 0  # of the cells that changed
-    warnings: List[str] = field(default_factory=list)
+    warnings: List[Notice] = field(default_factory=list)
     notes: List[str] = field(default_factory=list)
     ours: List[Tuple[Person, Graded, Mark]] = field(default_factory=list)
     cells: Dict[str, str] = field(default_factory=dict)  # by student
@@ -78,6 +77,7 @@ class Posted:
     def write(self, platform: str, data: bytes, told: Class) -> None:
         self._data[platform] = _digest(told)
         self._data[f"{platform}: dropped"] = _dropped(told)
+        self._data[f"{platform}: doubted"] = sorted(told.doubted)
         self._save()
         store.write_bytes(self.path(platform), data)
 
@@ -97,8 +97,10 @@ class Posted:
     def _is_current(self, platform: str, told: Class) -> bool:
         """A file may have a grade for missing work, which the digest omits."""
         dropped = _dropped(told)
-        return bool(self._data.get(platform) == _digest(told) and
-                    self._data.get(f"{platform}: dropped", dropped) == dropped)
+        left_out = self._data.get(f"{platform}: doubted", ())
+        return self._data.get(platform) == _digest(told) \
+            and self._data.get(f"{platform}: dropped", dropped) == dropped \
+            and told.doubted.issubset(left_out)
 
 
 def _dropped(told: Class) -> List[str]:
@@ -107,7 +109,8 @@ def _dropped(told: Class) -> List[str]:
 
 def _digest(told: Class) -> str:
     return hashlib.sha256(repr([
-        (one.student, one.final, one.max_score, one.pending, one.steps)
+        (one.student, one.final, one.max_score, str(one.pending or ""),
+         one.steps)
         for one in told.all_marks.values()
         if one.pending or not one.is_missing
     ]).encode()).hexdigest()
@@ -135,15 +138,20 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
             has_old_grade |= bool(there)
             waiting.append(
                 label(one) + (f", whose cell has {there}" if there else ""))
+        elif one.student in told.doubted:
+            continue
         elif mark.is_missing:
             absent.append(person)
         elif mark.excused and roster.kind == CANVAS:
             cells.set(person, EXCUSED)
         elif mark.excused:  # Only Canvas's file can say so.
-            (filled.warnings if person.row.value(column) else filled.notes
-             ).append(notice(
-                 "excused-in-moodle", "{} is excused; exclude the grade in "
-                 f"{platform}'s gradebook", label(one)))
+            warning = notice(
+                "excused-in-moodle", "{} is excused; exclude the grade in "
+                f"{platform}'s gradebook", label(one))
+            if person.row.value(column):
+                filled.warnings.append(warning)
+            else:
+                filled.notes.append(str(warning))
         else:
             factor = mark.factor_to(most) if request.scale and most else 1.0
             old = posted.old_grade(one.student)
@@ -160,7 +168,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
                             f"stay empty: {'; '.join(waiting)}")
         waiting = []
     filled.warnings += found.doubts + [
-        notice(kind, template, where, name_list(names))
+        notice(kind, template, where, Names(names, ()))
         for kind, template, where, names in (
             ("pending-cells", "not graded yet, so their cells in {} were not "
              "changed: {}", platform, waiting),
@@ -179,14 +187,15 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
         most if is_scaled else None,
         request.missing if absent else None)
     filled.cells = {student: person.row.value(column)
-                    for student, person in found.people.items()}
+                    for student, person in found.people.items()
+                    if student not in told.doubted}
     if cells.updated:
         filled.notes.append("updated grades that were posted earlier: "
                             + "; ".join(cells.updated))
     return filled
 
 
-def _empty_sections(roster: Roster, absent: Sequence[Person]) -> List[str]:
+def _empty_sections(roster: Roster, absent: Sequence[Person]) -> List[Notice]:
     """Canvas can limit a download to the section that is selected."""
     if roster.kind != CANVAS:
         return []
@@ -204,7 +213,7 @@ def _empty_sections(roster: Roster, absent: Sequence[Person]) -> List[str]:
         for name, some in sections.items() if len(some) > 1 and all(some)]
 
 
-def _before_deadline(told: Class) -> List[str]:
+def _before_deadline(told: Class) -> List[Notice]:
     late = told.policy.late
     return [
         notice(
@@ -215,7 +224,7 @@ def _before_deadline(told: Class) -> List[str]:
 
 
 def entered_by_hand(roster: Roster, column: int, most: Optional[float],
-                    told: Class, posted: Posted) -> List[str]:
+                    told: Class, posted: Posted) -> List[Notice]:
     """A warning for each cell of an export that contradicts a grade."""
     cells = _Cells(column, posted.values(
         f"{roster.kind}: {roster.headings()[column]}"), Filled())
@@ -230,7 +239,7 @@ def entered_by_hand(roster: Roster, column: int, most: Optional[float],
                 "hand-entered-total", "{} has {} in {}, but the term's "
                 'table counts {}; to change that, set the "total" in an '
                 "override", person.name, there, roster.kind.title(),
-                mark.total))
+                mark.total, students=[student]))
     return found
 
 
@@ -257,13 +266,13 @@ def _check_maximum(filled: Filled, platform: str, most: Optional[float],
         for row in told.graded:
             mark = told.mark_of(row.student)
             if mark.final and not mark.excused and mark.max_score < worth:
-                fewer.append(label(row))
+                fewer.append(row)
         if fewer:
             filled.warnings.append(
                 notice("smaller-maximum",
                        "the maximum of {} is less than {:g} points; "
                        "add --scale",
-                       "; ".join(fewer), worth))
+                       named(*fewer), worth))
 
 
 class _Cells:

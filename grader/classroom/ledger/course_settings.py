@@ -16,7 +16,7 @@ from basics import denied, on_disk, privacy
 from conclave.course.course_file import BadCourse, CourseFile, read
 from conclave.course.course_keys import LabKeys, keys_of
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..results.memo import digest
 
 # "keys": digests by name; "files": [owner, path] each; "is_disputed": a report
@@ -63,7 +63,7 @@ class CourseSettings:
 
     def __init__(self, record: Record, plan: CourseFile, labs: Sequence[str]):
         self.record = self.reviewed = record
-        self.warnings: List[str] = []
+        self.warnings: List[Notice] = []
         if not (plan.path and labs):
             return
         user, path = denied.owner_of(plan.path), str(plan.path.resolve())

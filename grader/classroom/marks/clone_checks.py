@@ -10,7 +10,7 @@ from typing import Any, Iterator, List, Mapping, Optional, Sequence, Tuple
 
 from conclave.common import times
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..intake.attempt import TAG, graded_in
 from ..intake.clones import CHECKED_OUT, MERGED
 from ..results.store import Graded
@@ -21,7 +21,7 @@ _moment = datetime.datetime.fromisoformat
 
 
 def check(team: Sequence[Graded],
-          late: Optional[Late]) -> Tuple[List[str], List[str]]:
+          late: Optional[Late]) -> Tuple[List[Notice], List[str]]:
     """Warnings, and remarks that affect no grade. The submitter is first."""
     one = team[0]
     facts = one.meta.get("clone", {})
@@ -73,7 +73,7 @@ def _left_out(
 
 
 def _about_classroom50(one: Graded, facts: Mapping[str, Any],
-                       late: Optional[Late]) -> Iterator[str]:
+                       late: Optional[Late]) -> Iterator[Notice]:
     if facts.get("is_unknown_group"):
         yield notice(
             "unknown-group",

@@ -15,7 +15,7 @@ from conclave.course.course_file import Assignment, CourseFile
 from conclave.course.key_types import Partners
 
 from ..common.decoded import Formats
-from ..common.notice import about, notice
+from ..common.notice import Notice, about, from_text, notice
 from ..common.trouble import Trouble
 from ..results.store import Graded
 from ..roster import team_table, identity, people
@@ -27,7 +27,7 @@ from .lateness import Late
 _FIXED_ZONE = re.compile(r"EST|MST|GMT|Greenwich|Etc/GMT[+-](?!12\b)[1-9]\d?")
 
 
-def about_policy(late: Late, plan: CourseFile) -> List[str]:
+def about_policy(late: Late, plan: CourseFile) -> List[Notice]:
     """The labs that only use [late] share one warning."""
     shared = [_where(plan, title) for title, section in plan.sections.items()
               if not section.late]
@@ -35,7 +35,7 @@ def about_policy(late: Late, plan: CourseFile) -> List[str]:
     return about(where, (*_about_times(late), *_about_numbers(late)))
 
 
-def _about_times(late: Late) -> Iterator[str]:
+def _about_times(late: Late) -> Iterator[Notice]:
     name = getattr(late.zone, "key", "") if late.has_zone else ""
     if _FIXED_ZONE.fullmatch(name):
         yield notice(
@@ -59,7 +59,7 @@ def _about_times(late: Late) -> Iterator[str]:
                 when.astimezone(late.zone), name)
 
 
-def _about_numbers(late: Late) -> Iterator[str]:
+def _about_numbers(late: Late) -> Iterator[Notice]:
     for key in ("percent_a_day", "most_percent"):
         value = getattr(late, key)
         if 0 < value < 1:
@@ -101,7 +101,7 @@ def _policies(plan: CourseFile) -> Dict[str, Late]:
 
 
 def misplaced_extensions(plan: CourseFile, lab: str, late_rows: List[Graded]
-                         ) -> Iterator[str]:
+                         ) -> Iterator[Notice]:
     """Other labs' extensions for students who are late in `lab`, if the date
     suits this lab better."""
     policies, directory = _policies(plan), identity.Directory(late_rows)
@@ -115,15 +115,15 @@ def misplaced_extensions(plan: CourseFile, lab: str, late_rows: List[Graded]
                     yield notice(
                         "misplaced-extension", "{} is late, but has an "
                         "extension to {} under {}; if it is for {}, move it",
-                        identity.label(directory.row(
+                        identity.named(directory.row(
                             directory.find(name, ""))), when, other.where, lab)
 
 
-def about_sections(plan: CourseFile, titles: Collection[str]) -> List[str]:
+def about_sections(plan: CourseFile, titles: Collection[str]) -> List[Notice]:
     """How these sections of a course file fit together with the others."""
     chosen = {name: lab for name, lab in plan.sections.items()
               if name in titles}
-    found: List[str] = [
+    found = [
         notice(
             "no-due-date", "{}: the late policy does not apply, because the "
             "lab has no due date", _where(plan, name))
@@ -148,7 +148,7 @@ def about_sections(plan: CourseFile, titles: Collection[str]) -> List[str]:
 
 
 def _about_own_free_days(plan: CourseFile, section: Assignment
-                         ) -> Iterator[str]:
+                         ) -> Iterator[Notice]:
     """A lab's free_days that does not raise the term's was probably meant for
     that lab alone."""
     own = section.late.get("free_days")
@@ -163,10 +163,11 @@ def _about_own_free_days(plan: CourseFile, section: Assignment
 
 
 def about_course(plan: CourseFile, formats: Formats = Formats(),
-                 former: Iterable[people.Person] = ()) -> List[str]:
+                 former: Iterable[people.Person] = ()) -> List[Notice]:
     """Everything that can be checked before there are results. `former` are
     the students who dropped."""
-    found = [*about_sections(plan, plan.sections), *_about_deadlines(plan)]
+    found = [*about_sections(plan, plan.sections),
+             *map(from_text, _about_deadlines(plan))]
     directory = None
     if plan.roster and on_disk.is_file(plan.roster):
         try:
@@ -174,7 +175,7 @@ def about_course(plan: CourseFile, formats: Formats = Formats(),
                 plan.roster, formats.encoding_of(plan.roster.name),
                 formats.dates)
         except Trouble as error:  # --dates or --encoding may resolve it
-            found.append(str(error))
+            found.append(from_text(error))
         else:
             found += roster.warnings
             directory = identity.Directory([Graded(
@@ -183,7 +184,7 @@ def about_course(plan: CourseFile, formats: Formats = Formats(),
                 for one in (*roster.people, *former)])
     for late in _policies(plan).values():
         found += about_policy(late, plan)
-        found += [f"{late.where}: {student}: {text}"
+        found += [from_text(f"{late.where}: {student}: {text}")
                   for student, when in late.extensions.items() for text in
                   lateness.odd_extension(times.latest(when, late.zone), late)]
     for name, lab in plan.sections.items():
@@ -216,13 +217,13 @@ def _team_names(partners: Partners, formats: Formats) -> identity.Index:
 
 
 def _about_teams(path: pathlib.Path, encoding: str,
-                 directory: Optional[identity.Directory]) -> List[str]:
+                 directory: Optional[identity.Directory]) -> List[Notice]:
     try:
         teams, warnings = team_table.read(path, encoding)
     except Trouble as error:
-        return [str(error)]
+        return [from_text(error)]
     if directory:
-        warnings += team_table.check(teams, directory)
+        warnings += map(from_text, team_table.check(teams, directory))
     return warnings
 
 
@@ -238,12 +239,12 @@ def _about_deadlines(plan: CourseFile) -> Iterator[str]:
 
 
 def _unknown(directory: identity.Directory, names: Iterable[str], where: str
-             ) -> Iterator[str]:
+             ) -> Iterator[Notice]:
     for name in names:
         try:
             directory.find(name, where)
         except Trouble as error:
-            yield str(error)
+            yield from_text(error)
 
 
 def _where(plan: CourseFile, lab: str) -> str:

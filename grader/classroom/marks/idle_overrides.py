@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Dict, Iterator, List, Sequence, Tuple
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..results.store import Graded
 from ..roster.identity import label
 from .marks import Mark, Marker, Policy
@@ -18,7 +18,7 @@ def _outcome(mark: Mark) -> Tuple[object, ...]:
 
 
 def warnings(rows: Sequence[Graded], marks: Sequence[Mark], policy: Policy
-             ) -> Iterator[str]:
+             ) -> Iterator[Notice]:
     """An entry for a pending student may still get an effect."""
     entries: Dict[str, List[Override]] = {}  # A team's has one per member.
     by_student: Dict[str, List[Override]] = {}
@@ -46,4 +46,5 @@ def warnings(rows: Sequence[Graded], marks: Sequence[Mark], policy: Policy
             yield notice(
                 "idle-override", "{} does not change the grade of {}; correct "
                 "or remove it", where,
-                "; ".join(label(rows[at]) for at in own) or "any student")
+                "; ".join(label(rows[at]) for at in own) or "any student",
+                students=[rows[at].student for at in own])

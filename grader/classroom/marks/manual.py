@@ -15,7 +15,7 @@ from typing import (Any, Dict, Iterable, Iterator, List, Optional, Sequence,
 from basics import on_disk
 
 from ..common import sheet
-from ..common.notice import notice
+from ..common.notice import Notice, Reason, notice
 from ..common.trouble import CONFLICT, Trouble
 from ..results import store
 from ..results.store import Graded
@@ -25,7 +25,6 @@ from .points_table import ONLY_TOTAL, PERSONAL, TEAM, Column, read
 
 TEMPLATE = "points.csv"  # in RESULTS/answers/, for the instructor to fill in
 INTERVIEW_TEMPLATE = "interview-points.csv"  # in RESULTS/interviews/
-PENDING = "no manual points for '{}' yet (--manual)"
 
 
 @dataclass
@@ -56,6 +55,10 @@ class Manual:
             comment, *self.more_comments.get(student, ()))))
 
 
+def without_points(column: str) -> Reason:
+    return Reason(f"no manual points for '{column}' yet (--manual)")
+
+
 def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
                    comma: str) -> None:
     """A table for the staff to fill in, with partners next to each other. It
@@ -68,7 +71,8 @@ def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
               if not one.meta.get("absent"))], comma))
 
 
-def not_imported(results: pathlib.Path, kept: Sequence[Column]) -> List[str]:
+def not_imported(results: pathlib.Path,
+                 kept: Sequence[Column]) -> List[Notice]:
     """A warning for each of the results' own tables that has points which do
     not count."""
 
@@ -106,7 +110,7 @@ def _is_interview(column: Column) -> bool:
 
 
 def resolved(columns: Sequence[Column], students: Sequence[Graded]
-             ) -> Tuple[Dict[str, Manual], List[str]]:
+             ) -> Tuple[Dict[str, Manual], List[Notice]]:
     """The points by name and student, and warnings. Columns of one name from
     several files combine, as when graders split a class. Trouble."""
     directory = Directory(students)
@@ -158,7 +162,8 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
     if missing:
         warnings.append(notice(
             "no-manual-submission", "Gradescope has no submission from {}, "
-            "who got 0 manual points", "; ".join(missing.values())))
+            "who got 0 manual points", "; ".join(missing.values()),
+            students=list(missing)))
     tables: Dict[str, List[Manual]] = {}
     for column in columns:
         tables.setdefault(column.source, []).append(
@@ -180,7 +185,7 @@ def _teams(students: Sequence[Graded]) -> List[List[Graded]]:
 
 
 def _about_differences(name: str, column: Manual,
-                       teams: Sequence[Sequence[Graded]]) -> Iterator[str]:
+                       teams: Sequence[Sequence[Graded]]) -> Iterator[Notice]:
     for team in teams if column.scope == TEAM else ():
         points = {label(row): column.points[row.student][0] for row in team
                   if row.student in column.points
@@ -190,11 +195,12 @@ def _about_differences(name: str, column: Manual,
                 "team-points", "'{}' is a [team] column, but partners have "
                 "different points: {}. Give the team one number", name,
                 " and ".join(f"{who} has {number:g}"
-                             for who, number in points.items()))
+                             for who, number in points.items()),
+                students=[row.student for row in team])
 
 
 def _without_unusable_rows(columns: Sequence[Column], directory: Directory
-                           ) -> Tuple[List[Column], List[str]]:
+                           ) -> Tuple[List[Column], List[Notice]]:
     """Leaves out each optional row that names no student, or that contradicts
     an earlier one. Returns warnings too."""
     kept, warnings = [], []
@@ -244,7 +250,7 @@ def _keep_comments(column: Column, manual: Manual, directory: Directory
 
 
 def _share(name: str, column: Manual, teams: Iterable[Sequence[Graded]],
-           tables: Sequence[List[Manual]]) -> List[str]:
+           tables: Sequence[List[Manual]]) -> List[Notice]:
     """Fills the empty cells of a column from partners. Returns warnings."""
     if column.is_personal:
         return []
@@ -268,7 +274,8 @@ def _share(name: str, column: Manual, teams: Iterable[Sequence[Graded]],
         "partners-points", "the empty cells of '{}' were filled with a "
         "partner's points for {}. Add [team] to the column's heading if that "
         "is right, or [personal] if each student earns these points alone",
-        name, "; ".join(text for _, text in sorted(filled.items())))
+        name, "; ".join(text for _, text in sorted(filled.items())),
+        students=list(filled))
     ] if filled and not column.scope else []
 
 
@@ -328,7 +335,7 @@ def _students_of(row: Dict[str, Any], directory: Directory, where: str
 
 
 def _separate_totals(entered: Sequence[Tuple[Column, Dict[str, Any]]]
-                     ) -> List[str]:
+                     ) -> List[Notice]:
     """Files with only a total are parts of one table if their students differ.
     Otherwise each gets its own name, so that they add up. Returns warnings."""
     totals = [(one, rows) for one, rows in entered if one.name == ONLY_TOTAL]

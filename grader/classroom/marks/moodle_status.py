@@ -14,7 +14,7 @@ from typing import List, Optional, Sequence, Tuple
 from conclave.common import times
 from conclave.common.calendars import plain
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..results.store import Graded
 from ..roster import identity, people
 from . import repeats
@@ -29,7 +29,7 @@ _UNITS = (("day|tag|jour|dia|giorn|dag", DAY),
 Span = Tuple[datetime.timedelta, datetime.timedelta]  # the least and the most
 
 
-def warnings(rows: Sequence[Graded], late: Optional[Late]) -> List[str]:
+def warnings(rows: Sequence[Graded], late: Optional[Late]) -> List[Notice]:
     """One warning, if any status contradicts the days that a time is late."""
     names = [identity.label(row) for row in rows
              if late and _is_contradicted(row, late)]

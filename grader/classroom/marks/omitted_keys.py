@@ -15,10 +15,10 @@ from typing import Iterator, List, Sequence, Set
 from conclave.course.course_file import Assignment, CourseFile
 from conclave.course.discover import Course
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..common.trouble import Trouble
 from ..results.store import Graded
-from ..roster.identity import label
+from ..roster.identity import named
 from . import lateness
 
 _ADVICE = "sections inherit nothing from each other, so set it in both"
@@ -37,7 +37,7 @@ def _teams(section: Assignment) -> Set[str]:
             for team in section.partners}
 
 
-def warnings(plan: CourseFile, section: Assignment) -> Iterator[str]:
+def warnings(plan: CourseFile, section: Assignment) -> Iterator[Notice]:
     """The omissions that the course file alone shows."""
     for other in _others(plan, section):
         lost = sorted(_teams(other) - _teams(section))
@@ -58,7 +58,7 @@ def warnings(plan: CourseFile, section: Assignment) -> Iterator[str]:
 
 
 def shut_out(plan: CourseFile, section: Assignment, rows: Sequence[Graded],
-             late: lateness.Late) -> Iterator[str]:
+             late: lateness.Late) -> Iterator[Notice]:
     """Names the students whose work is too late to earn points only because
     another deadline's late keys or extensions do not apply to this one."""
     for other in _others(plan, section):
@@ -78,7 +78,7 @@ def shut_out(plan: CourseFile, section: Assignment, rows: Sequence[Graded],
                 yield notice(
                     "omitted-late-key", "{} submitted too late to earn "
                     "points, because the late policy or extension in [lab {}] "
-                    "does not apply to [lab {}]; " + _ADVICE, label(row),
+                    "does not apply to [lab {}]; " + _ADVICE, named(row),
                     other.title, section.title)
 
 

@@ -31,7 +31,7 @@ from basics import lab_names
 from conclave.course import scoring
 from conclave.course.course_file import suggest
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..common.trouble import CONFLICT, Trouble
 from ..results import store
 from ..results.store import Graded
@@ -248,7 +248,11 @@ def is_version_of(new: Sequence[Override], old: Sequence[Override]) -> bool:
     return not new or bool(keys(new) & keys(old))
 
 
-def _doubled(overrides: Sequence[Override]) -> Iterator[str]:
+def _named(over: Override) -> Optional[List[str]]:
+    return None if over.student == EVERYBODY else [over.student]
+
+
+def _doubled(overrides: Sequence[Override]) -> Iterator[Notice]:
     """A warning if two files adjust one score for one reason."""
     first: Dict[Tuple[Any, ...], Override] = {}
     for over in overrides:
@@ -262,11 +266,11 @@ def _doubled(overrides: Sequence[Override]) -> Iterator[str]:
                 "'{}', and both were applied; if one file replaces the "
                 "other, remove the old one with --withdraw", other.where,
                 over.where, over.name or "the total", over.student,
-                over.reason)
+                over.reason, students=_named(over))
 
 
 def combined(overrides: Sequence[Override]
-             ) -> Tuple[List[Override], List[str]]:
+             ) -> Tuple[List[Override], List[Notice]]:
     """The resolved entries of all files, and warnings. Trouble."""
     first: Dict[Override, Override] = {}
     unique, warnings = [], []
@@ -279,7 +283,7 @@ def combined(overrides: Sequence[Override]
                 notice("once", "was applied once; remove one of them")
             warnings.append(notice(
                 "repeated-override", "{} repeats {}, and {}", over.where,
-                same.where, outcome))
+                same.where, outcome, students=_named(over)))
         if same.file == over.file:
             unique.append(over)
     _check_sets(unique)

@@ -13,7 +13,7 @@ from typing import Dict, List
 from basics import on_disk
 from conclave.common import times
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 from ..results import store
@@ -46,7 +46,7 @@ def reported_times(results: pathlib.Path) -> Dict[str, str]:
     return found
 
 
-def save_edits(results: pathlib.Path) -> List[str]:
+def save_edits(results: pathlib.Path) -> List[Notice]:
     """Call this before grades change. Returns a warning per saved version."""
     if on_disk.is_file(results / _NAME):
         data = (results / _NAME).read_bytes()

@@ -13,7 +13,7 @@ from basics import on_disk
 from conclave.course.course_file import CourseFile
 
 from ..common.decoded import Formats
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..common.trouble import Trouble
 from ..marks import (attempts, deadlines, doubts, lateness, manual, marks,
                      overrides, partners)
@@ -31,7 +31,7 @@ class Grades(NamedTuple):
     rows: List[Graded]  # the students
     policy: marks.Policy
     marks: List[marks.Mark]
-    warnings: List[str]
+    warnings: List[Notice]
     attempts: attempts.Attempts
 
 
@@ -128,7 +128,7 @@ class Term:
 
     def policy(self, results: pathlib.Path, inputs: Inputs,
                teams: Sequence[partners.Team], labs: Sequence[str],
-               warnings: List[str]) -> Optional[lateness.Late]:
+               warnings: List[Notice]) -> Optional[lateness.Late]:
         """A lab's late policy, with the free days used before it. Trouble."""
         late = _late(results, inputs, labs, warnings)
         if late is None:
@@ -182,7 +182,7 @@ def _locate(inputs: Inputs, name: str) -> pathlib.Path:
 
 
 def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
-          warnings: List[str]) -> Optional[lateness.Late]:
+          warnings: List[Notice]) -> Optional[lateness.Late]:
     """The course file's policy with what the late files add. A late file with
     a deadline replaces the course file's policy, as any option does."""
     plan = inputs.plan

@@ -14,7 +14,7 @@ from conclave.course import markdown, deadline_steps
 from conclave.course.course_file import BadCourse
 from conclave.course.itinerary import QUESTION_POINTS, Deadline, Itinerary
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..common.trouble import Trouble
 from ..marks import manual, points_table
 from ..results import steps, store
@@ -70,12 +70,13 @@ def without_points(told: Class) -> List[Graded]:
 def is_incomplete(told: Class) -> bool:
     """Whether the table is imported, and an open warning asks for points."""
     paths = [source.path for source in told.sources.of(MANUAL)]
-    reason = manual.PENDING.format(_COLUMN)
-    return str(table_path(told).resolve()) in paths and any(
-        reason in text for text in told.sources.review(told.warnings))
+    reasons = {mark.pending for mark in told.all_marks.values()}
+    return str(table_path(told).resolve()) in paths \
+        and manual.without_points(_COLUMN) in reasons \
+        and told.is_open("pending")
 
 
-def warnings(told: Class, is_publishing: bool) -> List[str]:
+def warnings(told: Class, is_publishing: bool) -> List[Notice]:
     """These are only warnings, because importing or scaling the table unasked
     would change a running course's grades."""
     columns = told.policy.manual

@@ -82,13 +82,13 @@ class SharedWork:
         the comment if they all have that too."""
         found = {}
         for name, column in self._told.policy.manual.items():
-            points, comments = map(set, zip(*map(column.of,
-                                                 self._members(row))))
-            if column.scope == TEAM and len(points) == 1 \
-                    and None not in points:
-                text = comments.pop() if len(comments) == 1 else ""
-                found[name] = Manual(column.most,
-                                     {_TEAM: (points.pop(), text)})
+            points, comment = column.of(row.student)
+            others = list(map(column.of, self._members(row)))
+            if column.scope == TEAM and points is not None \
+                    and all(theirs == points for theirs, _ in others):
+                is_common = all(theirs == comment for _, theirs in others)
+                found[name] = Manual(column.most, {
+                    _TEAM: (points, comment if is_common else "")})
         return found
 
     @contextlib.contextmanager

@@ -12,7 +12,6 @@ from basics import on_disk
 from basics.atomic import replace_file
 
 from ..common import sheet
-from ..common.notice import identity_of
 from ..common.trouble import Trouble
 from ..marks import lateness, partners
 from ..results import store
@@ -24,19 +23,15 @@ from .standing import Class
 
 def prepare(told: Class) -> Dict[str, pathlib.Path]:
     """Returns the tables that still need entries, by their options."""
-    def is_open(kind: str) -> bool:
-        return bool(told.sources.review(text for text in told.warnings
-                                        if f"{kind}(" in identity_of(text)))
-
     tables = {}
     times = told.inputs.results / store._LATE_TIMES
     _add_late_students(times, told)
-    if is_open("late-without-time"):
+    if told.is_open("late-without-time"):
         tables["--roster"] = times
     points = questions.table_path(told)
     _add_rows(points, told,
               {row.student: row for row in questions.without_points(told)})
-    if is_open("ungraded-questions") or questions.is_incomplete(told):
+    if told.is_open("ungraded-questions") or questions.is_incomplete(told):
         questions.write_table(told)  # The answers may be kept elsewhere.
         tables["--manual"] = points
     return tables

@@ -7,7 +7,7 @@ Each lab counts as a percentage of its points, times its weight. A student who
 submitted nothing has 0 there, and the total of an excused student leaves the
 lab out. A student who is not graded yet, or who cannot be told from a
 namesake, is an error: the table has no provisional rows. A student with a held
-grade has no total.
+or doubted grade has no total.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from __future__ import annotations
 import itertools
 import pathlib
 from dataclasses import dataclass, field
-from typing import Dict, FrozenSet, List, Optional, Sequence, Tuple
+from typing import Dict, FrozenSet, List, Optional, Sequence, Set, Tuple
 
 from basics import on_disk
 from conclave.common.calendars import plain
@@ -23,7 +23,7 @@ from conclave.course.course_file import CourseFile
 
 from ..common import sheet
 from ..common.decoded import Formats
-from ..common.notice import notice
+from ..common.notice import Notice, causes, notice
 from ..common.trouble import Trouble
 from ..marks.overrides import EXCUSED, HELD
 from ..results import store
@@ -33,6 +33,7 @@ from . import standing
 from .inputs import Inputs
 from .standing import Class
 
+_IN_DOUBT = "in doubt"
 Lab = Tuple[pathlib.Path, float]  # a results directory and its weight
 
 
@@ -43,7 +44,8 @@ class _Row:
     who: Graded  # with the names and ids from all labs so far
     # Percent by lab; None if the student is excused.
     shares: Dict[int, Optional[float]] = field(default_factory=dict)
-    held: List[int] = field(default_factory=list)  # labs
+    students: Dict[int, str] = field(default_factory=dict)  # the lab's names
+    withheld: Dict[int, str] = field(default_factory=dict)  # what stands there
 
 
 def check(labs: Sequence[Lab], drop: int, out: pathlib.Path) -> None:
@@ -58,35 +60,58 @@ def check(labs: Sequence[Lab], drop: int, out: pathlib.Path) -> None:
         raise Trouble("--term names one results directory twice")
 
 
-def table(labs: Sequence[Lab], classes: Sequence[Class], drop: int
-          ) -> Tuple[str, int, List[str]]:
-    """The CSV text, its number of students, and warnings. Trouble."""
-    rows: List[_Row] = []
-    warnings = []
-    seen: Dict[FrozenSet[str], pathlib.Path] = {}
-    for at, ((results, _), told) in enumerate(zip(labs, classes)):
-        _enter(at, told, rows, results.name)
-        runs = frozenset(one.meta["request"] for one in told.rows
-                         if "request" in one.meta)
-        if runs and seen.setdefault(runs, results) != results:
-            warnings.append(notice(
-                "lab-twice", "{} has the same lab and submissions as {}, so "
-                "they count twice", results, seen[runs]))
-    rows.sort(key=lambda row: plain(identity.real_name(row.who)))
-    for at, (results, _) in enumerate(labs):
-        names = [identity.label(row.who) for row in rows
-                 if at not in row.shares]
-        if names:
-            warnings.append(
-                notice("no-row",
-                       "{} has no row for {}, who got 0 for that lab",
-                       results.name, "; ".join(names)))
-    return (sheet.table(_table(labs, rows, drop), classes[0].comma), len(rows),
-            warnings)
+class Table:
+    """Each student's grades in all labs. Trouble."""
+
+    def __init__(self, labs: Sequence[Lab], classes: Sequence[Class]):
+        self._labs, self._comma = labs, classes[0].comma
+        self._rows: List[_Row] = []
+        self.warnings: List[Notice] = []
+        self._doubts: Dict[Notice, Tuple[int, List[_Row]]] = {}  # lab, rows
+        seen: Dict[FrozenSet[str], pathlib.Path] = {}
+        for at, ((results, _), told) in enumerate(zip(labs, classes)):
+            _enter(at, told, self._rows, results.name)
+            runs = frozenset(one.meta["request"] for one in told.rows
+                             if "request" in one.meta)
+            if runs and seen.setdefault(runs, results) != results:
+                self._warn(at, self._rows, notice(
+                    "lab-twice", "{} has the same lab and submissions as {}, "
+                    "so they count twice", results, seen[runs]))
+        self._rows.sort(key=lambda row: plain(identity.real_name(row.who)))
+        self.count = len(self._rows)
+        for at, (results, _) in enumerate(labs):
+            lacking = [row for row in self._rows if at not in row.shares]
+            if lacking:
+                self._warn(at, lacking, notice(
+                    "no-row", "{} has no row for {}, who got 0 for that lab",
+                    results.name,
+                    identity.named(*(row.who for row in lacking))))
+
+    def _warn(self, at: int, rows: List[_Row], warning: Notice) -> None:
+        self.warnings.append(warning)
+        self._doubts[warning] = at, rows
+
+    def leave_out(self, doubted: Sequence[Set[str]], warnings: Sequence[Notice]
+                  ) -> List[str]:
+        """Withholds each lab's doubted grades, and those that the table's open
+        warnings concern. Returns the students."""
+        for warning in causes(warnings):
+            at, rows = self._doubts.get(warning, (0, []))
+            for row in rows:
+                row.withheld[at] = _IN_DOUBT
+        for row in self._rows:
+            for at, student in row.students.items():
+                if student in doubted[at]:
+                    row.withheld[at] = _IN_DOUBT
+        return [identity.label(row.who) for row in self._rows
+                if _IN_DOUBT in row.withheld.values()]
+
+    def text(self, drop: int) -> str:
+        return sheet.table(_table(self._labs, self._rows, drop), self._comma)
 
 
 def labs_of(words: Sequence[str], plan: CourseFile
-            ) -> Tuple[List[Lab], List[str]]:
+            ) -> Tuple[List[Lab], List[Notice]]:
     """The labs of the table, and warnings. Trouble."""
     return ([_lab(word) for word in words], []) if words else _planned(plan)
 
@@ -122,20 +147,20 @@ def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
         counted = {at: share for at, share in enumerate(shares)
                    if share is not None}
         dropped: List[int] = []
-        total: object = HELD if row.held else EXCUSED
-        if counted and not row.held:
+        total: object = min(row.withheld.values(), default=EXCUSED)
+        if counted and not row.withheld:
             dropped = _dropped(counted, weights, drop)
             total = _total(counted, weights, dropped)
         table.append([
             identity.real_name(row.who), first[1].get(line),
-            *(HELD if at in row.held else counted.get(at, EXCUSED)
+            *(row.withheld.get(at) or counted.get(at, EXCUSED)
               for at in range(len(labs))),
             ", ".join(labs[at][0].name for at in dropped), total,
             *(cells.get(line) for _, cells in others)])
     return table
 
 
-def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
+def _planned(plan: CourseFile) -> Tuple[List[Lab], List[Notice]]:
     done = [one for one in plan.sections.values()
             if on_disk.is_dir(one.results / store.STUDENTS)]
     if not done:
@@ -174,7 +199,7 @@ def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
     same, doubts = across_labs.pair(told.rows, [row.who for row in rows],
                                     "an earlier lab")
     if doubts:
-        raise Trouble(f"{name}: " + "\n  ".join(doubts))
+        raise Trouble(f"{name}: " + "\n  ".join(map(str, doubts)))
     by_student = {id(row.who): row for row in rows}
     for one in told.rows:
         if one.student in same:
@@ -191,7 +216,8 @@ def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
             names=[*identity.names_of(row.who), *identity.names_of(one)])
         mark = told.mark_of(one.student)
         if mark.is_held:
-            row.held.append(at)
+            row.withheld[at] = HELD
+        row.students[at] = one.student
         row.shares[at] = None if mark.excused else \
             round(100 * mark.final / mark.max_score, 2) \
             if mark.max_score else 0.0

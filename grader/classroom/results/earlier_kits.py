@@ -19,7 +19,7 @@ from conclave.course import released, scoring
 from conclave.submissions import kit_files
 
 from ..common import cells
-from ..common.notice import notice
+from ..common.notice import Notice, from_text, notice
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 from . import store
@@ -29,6 +29,12 @@ Rows = List[List[object]]
 _PEOPLE, _MANUAL = "people.json", "manual.json"
 _COPYING_KITS = ("1.0", "1.1", "1.2", "1.3", "1.4")
 _CANVAS_IDS = ("SIS Login ID", "SIS User ID", "Integration ID")
+_IGNORED = {
+    "not-a-submission": r"(?P<fact>.+) was ignored: it is not a submission",
+    "symbolic-link": r"(?P<fact>.+) was ignored: it is a symbolic link; .*",
+    "not-a-file": r"(?P<fact>.+) was ignored: it is not a file or directory",
+    "no-clone": r"scores\.csv has a submission of (?P<fact>.+), but no .*",
+    "unread-times": r"Brightspace's download was not [^:]+: (?P<fact>.+); .*"}
 _MAX_NAMES = 5
 
 
@@ -238,6 +244,25 @@ def has_copied_inputs(results: pathlib.Path) -> bool:
         for graded in store.each(results))
 
 
+def ignored(listed: Json) -> List[Json]:
+    """class.json's warnings about the download, as in Notice.as_json(). Kits
+    up to 1.22 stored only their texts."""
+    if "ignored" in listed:
+        return list(listed["ignored"])
+    found = []
+    for text in listed.get("refused", ()):
+        data = from_text(text).as_json()
+        for kind, pattern in _IGNORED.items():
+            match = re.fullmatch(pattern, text)
+            if match:
+                data.update(kind=kind, facts=[match["fact"]],
+                            template="{}".join(part.replace("{", "{{").replace(
+                                "}", "}}") for part in (text[:match.start(
+                                    "fact")], text[match.end("fact"):])))
+        found.append(data)
+    return found
+
+
 def kit_of(graded: store.Graded) -> str:
     """The kit whose tests gave a result. Up to 1.22, an option chose it."""
     pinned = re.search(r", kit ([^,]+)", str(graded.meta.get("options")))
@@ -245,7 +270,7 @@ def kit_of(graded: store.Graded) -> str:
     return version.partition("+")[0]
 
 
-def about_packages(graded: Sequence[store.Graded]) -> List[str]:
+def about_packages(graded: Sequence[store.Graded]) -> List[Notice]:
     """Names the students who are graded by a rule that their package lacks."""
     names = [student.student for student in graded if _was_not_told(student)]
     listed = ", ".join(names[:_MAX_NAMES])
@@ -255,7 +280,7 @@ def about_packages(graded: Sequence[store.Graded]) -> List[str]:
         "package-before-safety", "these grades use the safety deduction, but "
         "{} submitted from a package that predates it. Announce the rule, or "
         "set safety_percent = off in the course file and grade again",
-        listed)] if names else []
+        listed, students=names)] if names else []
 
 
 def _was_not_told(student: store.Graded) -> bool:

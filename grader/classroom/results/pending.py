@@ -13,6 +13,7 @@ import pathlib
 import re
 from typing import Any, Dict, List, Mapping, Sequence
 
+from ..common.notice import Reason
 from . import store
 from .store import Graded
 
@@ -51,7 +52,8 @@ def with_pending(results: pathlib.Path, graded: Sequence[Graded]
     reason in every row that has no usable result."""
     data = listed(results)
     rows = {one.student: dataclasses.replace(one, meta={
-        **one.meta, "pending": one.meta.get("trouble", ""),
+        **one.meta, "pending": Reason(one.meta["trouble"])
+        if one.meta.get("trouble") else None,
         GONE: one.student not in data.get("submissions", [one.student])})
         for one in graded}
     for student, shown in data.get("submissions", {}).items():
@@ -68,5 +70,5 @@ def with_pending(results: pathlib.Path, graded: Sequence[Graded]
         if facts.get("part"):
             why += f" (--part {facts['part']})"
         rows[student] = Graded(student, results / store.STUDENTS / student, {
-            **facts, "findings": [], "sha256": "", "pending": why})
+            **facts, "findings": [], "sha256": "", "pending": Reason(why)})
     return [rows[name] for name in sorted(rows)]

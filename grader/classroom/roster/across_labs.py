@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Dict, List, Sequence, Set, Tuple
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..results.store import Graded
 from .identity import (Index, id_key, ids_of, label, names_of, number_of,
                        platform_of)
@@ -78,7 +78,7 @@ def lab_id_columns(students: Sequence[Graded]
 
 
 def pair(these: Sequence[Graded], those: Sequence[Graded], where: str
-         ) -> Tuple[Dict[str, Graded], List[str]]:
+         ) -> Tuple[Dict[str, Graded], List[Notice]]:
     """Each of these students' row among those, and a message for each student
     who cannot be told apart. where names those."""
     index = Index()

@@ -13,7 +13,7 @@ from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 from conclave.common import times
 from conclave.common.calendars import plain
 
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 
@@ -79,7 +79,7 @@ def role_of(heading: str) -> str:
 
 
 def find(sheet: Sheet, chosen: Mapping[str, str]
-         ) -> Tuple[int, List[str], List[str]]:
+         ) -> Tuple[int, List[str], List[Notice]]:
     """The header's row, each column's role, and warnings. chosen maps headings
     to the roles that the instructor gave them. Trouble."""
     chosen = {letters(heading): role for heading, role in chosen.items()}
@@ -153,7 +153,7 @@ def _check_times(sheet: Sheet, headings: Sequence[str], roles: Sequence[str],
 
 
 def _warning(sheet: Sheet, heading: str, roles: Sequence[str], role: str,
-             cells: Sequence[str]) -> str:
+             cells: Sequence[str]) -> Optional[Notice]:
     """For a column that could change a grade if it was misunderstood."""
     start = notice("column", "{}: column '{}'", sheet.path.name, heading)
     if role == SUBMITTED and letters(heading) in _VAGUE and cells and \
@@ -174,4 +174,4 @@ def _warning(sheet: Sheet, heading: str, roles: Sequence[str], role: str,
             "ignored-dates", "{} has dates and was ignored. If they are "
             "submission times, add --roster-column '{}=submitted'; if not, "
             "use '{}=ignore'", start, heading, heading)
-    return ""
+    return None

@@ -14,8 +14,7 @@ import dataclasses
 import pathlib
 from typing import Any, Container, Dict, List, Sequence, Set, Tuple
 
-from ..common.grouping import name_list
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..common.trouble import CONFLICT, Trouble
 from ..intake import entries
 from ..intake.attempt import from_json
@@ -23,8 +22,8 @@ from ..results import store
 from ..results.store import Graded
 from .across_labs import canvas_ids
 from .drops import FORMER
-from .identity import (Index, bare_name, id_key, label, name_keys, names_of,
-                       number_of, platform_of, real_name, words_of)
+from .identity import (Index, bare_name, id_key, label, name_keys, named,
+                       names_of, number_of, platform_of, real_name, words_of)
 from .matching import match
 from .people import TEST_STUDENT, CANVAS, MOODLE, PLAIN, Person, Roster
 
@@ -70,7 +69,7 @@ def comma(kept: Sequence[Kept]) -> str:
 
 
 def with_people(results: pathlib.Path, graded: Sequence[Graded],
-                kept: Sequence[Kept]) -> Tuple[List[Graded], List[str]]:
+                kept: Sequence[Kept]) -> Tuple[List[Graded], List[Notice]]:
     """Everyone who submitted or is on a list, and warnings."""
     rosters = [one.roster for one in kept]
     rows = [dataclasses.replace(one, meta=dict(one.meta)) for one in graded]
@@ -115,17 +114,17 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
     # A table of times for Canvas needs only the work that Canvas flags.
     has_only_times = all(person.when or person.until
                          for roster in rosters for person in roster.people)
-    unlisted = [label(one) for one in rows if one.student not in listed
+    unlisted = [one for one in rows if one.student not in listed
                 and not (has_only_times and platform_of(one) == CANVAS)]
     if rosters and unlisted:
         names = [one.name for one in rosters if one.name != FORMER]
         warnings.append(notice(
             "not-listed", "not listed in {}: {}", " or ".join(names),
-            name_list(unlisted)))
+            named(*unlisted)))
     return sorted(rows, key=lambda one: one.student), warnings
 
 
-def _flag_shared_numbers(rows: Sequence[Graded]) -> List[str]:
+def _flag_shared_numbers(rows: Sequence[Graded]) -> List[Notice]:
     """A student may type another's number. It then identifies neither."""
     holders: Dict[str, List[Graded]] = {}
     for row in rows:
@@ -140,12 +139,13 @@ def _flag_shared_numbers(rows: Sequence[Graded]) -> List[str]:
                 "shared-number", "{} have the same student number, {}, and "
                 "each keeps a separate upload; correct the number on the "
                 "platform, and download again",
-                " and ".join(map(real_name, sharers)), number_of(sharers[0])))
+                " and ".join(map(real_name, sharers)), number_of(sharers[0]),
+                students=[row.student for row in sharers]))
     return warnings
 
 
-def _mixed_up(rows: Sequence[Graded],
-              matched: Sequence[Tuple[Graded, Person, Roster]]) -> List[str]:
+def _mixed_up(rows: Sequence[Graded], matched:
+              Sequence[Tuple[Graded, Person, Roster]]) -> List[Notice]:
     """A warning for each row with one student's id and another's name."""
     index = Index()
     for at, one in enumerate(rows):

@@ -13,7 +13,7 @@ import re
 from typing import Dict, List, NamedTuple, Sequence, Tuple
 
 from ..common import cells
-from ..common.notice import notice
+from ..common.notice import Notice, notice
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 from . import columns, people
@@ -39,7 +39,7 @@ class Member(NamedTuple):
 
 
 def read(path: pathlib.Path, encoding: str = ""
-         ) -> Tuple[List[List[Member]], List[str]]:
+         ) -> Tuple[List[List[Member]], List[Notice]]:
     """The teams, and warnings. Raises Trouble."""
     sheet = Sheet(path, encoding)
     naming = columns.NAME, columns.LAST, columns.ID

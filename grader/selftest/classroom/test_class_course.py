@@ -163,7 +163,7 @@ class People(Course):
 
 class Settings(Course):
     def doubted(self):
-        return "\n".join(doubts.about_course(course_file.find(ROOT)))
+        return "\n".join(map(str, doubts.about_course(course_file.find(ROOT))))
 
     def test_usual_settings_cause_no_warning(self):
         for zone in ("Europe/Berlin", "UTC", "Asia/Tokyo", "Etc/GMT+12"):

@@ -74,7 +74,7 @@ class Folder(unittest.TestCase):
 class Names(Folder):
     def names(self):
         found, refused = entries.find(self.handed)
-        return {one.student: one.shown for one in found}, refused
+        return {one.student: one.shown for one in found}, list(map(str, refused))
 
     def test_folders_and_archives_are_their_students(self):
         self.write("ada/1-rpc/rpc.c")

@@ -198,8 +198,8 @@ class Canvas(Results):
                                   ("ada", 10, {}), ("zoe", 1, {})):
             self.put(name, [one_lab("rpc", [one_test("rpc/a", score, 10)])],
                      **meta)
-        said = self.report("--canvas", self.folder / "export.csv", *words,
-                           *["--column", column] * bool(column), status=status)
+        words = "--canvas", self.folder / "export.csv", *words, *["--column", column] * bool(column)
+        said = self.report(*words, status=status) if status else self.report_reviewed(*words)
         path = self.folder / "canvas.csv"
         return path.read_bytes().decode() if path.exists() else "", said
 

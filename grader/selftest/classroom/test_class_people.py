@@ -158,7 +158,7 @@ class InClass(Results):
         self.close()  # its folder is no result
 
     def test_the_worksheet_is_filled_where_it_is_empty(self):
-        said = self.report("--moodle", self.sheet)
+        said = self.report_reviewed("--moodle", self.sheet)
         text = (self.folder / "moodle.csv").read_text()
         self.assertIn('grading,8,100.00,Yes', text)
         self.assertIn("-,8 of 10 points.", text)
@@ -167,14 +167,14 @@ class InClass(Results):
         self.assertEqual([row for row in rows if row in rest],
                          [rest[0], *rest[3:]])  # Max has a mark, Nora nothing
         self.assertIn("empty its cell): Max Muster (55.00, here 6.4)", said)
-        self.report("--moodle", self.sheet, "--missing", 0, "--scale")
+        self.report_reviewed("--moodle", self.sheet, "--missing", 0, "--scale")
         text = (self.folder / "moodle.csv").read_text()
         self.assertIn('grading,80,100.00', text)
         self.assertIn('No submission,0,100.00', text)
 
     def test_beside_a_mark_by_hand_nothing_is_written(self):
         text = WORKSHEET.replace('"by hand"', "")
-        self.report("--moodle", self.write("a.csv", text))
+        self.report_reviewed("--moodle", self.write("a.csv", text))
         by_hand = next(one for one in text.splitlines() if "Muster" in one)
         written = (self.folder / "moodle.csv").read_text().splitlines()
         self.assertIn(next(csv.reader([by_hand])), csv.reader(written))
@@ -202,14 +202,15 @@ class InClass(Results):
         self.assertNotIn("Nora_Null-4714", self.marks())
         self.assertIn("Nora Null (4714): no results yet",
                       self.warnings())
-        self.report("--moodle", self.sheet, "--missing", 0)
+        self.report_reviewed("--moodle", self.sheet, "--missing", 0)
         line, = (one for one in (self.folder / "moodle.csv").read_text()
                  .splitlines() if "Nora" in one)
         self.assertIn(',,100.00,Yes,', line)
         gradebook = self.folder / "gradebook.csv"
         gradebook.write_text("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
                              '"Null, Nora",6,nn,A,\n"Gone, Al",7,al,A,\n')
-        self.report("--canvas", gradebook, "--column", "Lab 1", "--missing", 0)
+        self.report_reviewed("--canvas", gradebook, "--column", "Lab 1",
+                             "--missing", 0)
         text = (self.folder / "canvas.csv").read_text()
         self.assertIn('6,nn,A,\n', text)
         self.assertIn('7,al,A,0\n', text)
@@ -250,8 +251,8 @@ class InClass(Results):
                  id="99", submission="Doe Jane_99_assignsubmission_file_")
         self.put("new", [one_lab("rpc", [one_test("rpc/a", 5, 10)])])
         table = self.folder / "term.csv"
-        self.command("--term", f"{first}=1", f"{self.folder}=3",
-                     "--out", table)
+        self.reviewed("--term", f"{first}=1", f"{self.folder}=3",
+                      "--out", table)
         rows = {line.split(",")[0]: line for line in
                 table.read_text().splitlines()}
         self.assertRegex(rows["Jane Doe"], r",80,100,,95\Z")

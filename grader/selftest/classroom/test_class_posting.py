@@ -134,7 +134,7 @@ class Pending(Class):
         self.assertFalse((self.folder / "term.csv").exists())
         self.write("overrides.json", [
             {"student": who, "total": 5, "reason": "x"} for who in "23"])
-        self.command(*words)
+        self.reviewed(*words)
         self.assertEqual(self.table("term.csv", "id")["3"]["total, %"], "50")
 
     def test_gradescope_gets_no_archive(self):
@@ -244,7 +244,7 @@ class Feedback(Class):
                      refused="the submission has no C file")
         with mock.patch("conclave.reports.timeline.names_of",
                         return_value=["rpc-a-sim.html"]):
-            self.report()
+            self.report_reviewed()
         with zipfile.ZipFile(self.folder / "feedback-canvas.zip") as archive:
             bob = zipfile.ZipFile(archive.open("birchbob_2_7_lab.zip"))
             self.assertEqual(zipfile.ZipFile(bob.open("timelines.zip"))
@@ -385,7 +385,8 @@ class CourseFile(Class):
         first, self.folder = self.folder, self.folder / "election-results"
         self.put("Bob_Birch-77", lab(10, "election"), id="77",
                  submission="Bob Birch_77_assignsubmission_file")
-        self.command("--term", "--out", self.folder / "term.csv", status=1)
+        self.assertIn("warning: ", self.reviewed(
+            "--term", "--out", self.folder / "term.csv"))
         self.assertEqual(
             {name: (row[first.name], row["total, %"])
              for name, row in self.table("term.csv", "name").items()},

@@ -74,7 +74,9 @@ class Teams(Results):
     def test_no_marker_reaches_a_partner_and_each_reaches_its_owner(self):
         for number, upload in enumerate(UPLOADS):
             options = self.submit(upload)
-            self.report(*options)
+            self.report_reviewed(*options, "--manual", self.write(
+                "../i.csv", "name,Questions (20) [team]\n" + "".join(
+                    f"{name},{QUESTIONS[name]}\n" for name in INTERVIEW)))
             _, plain = self.received()
             self.write("late.json", {
                 "due": "2026-10-01", "zone": "UTC", "percent_a_day": 1,
@@ -89,10 +91,10 @@ class Teams(Results):
                 self.write("overrides.json", [
                     {"student": name, "reason": f"{name}-REASON", **decision}
                     for name in DAYS])
-                self.report(*options)
+                self.report_reviewed(*options)
                 received, shared = self.received()
                 self.assertEqual(shared, plain, (upload, decision))
-                self.assertRegex("".join(shared.values()), "4 of 10 points")
+                self.assertRegex("".join(shared.values()), "rpc: 4 of 10")
                 for owner, partner in ("ann", "bob"), ("bob", "ann"):
                     markers = [f"{owner}-REASON", f"{owner}-REMARK",
                                f"{DAYS[owner]} days late", INTERVIEW[owner]]
@@ -109,7 +111,7 @@ class Teams(Results):
             self.write("overrides.json", [
                 {"student": name, "total": "+2", "reason": "REASON"}
                 for name in names])
-            said = self.report()
+            said = self.report_reviewed()
             result = self.received()[1]["results/5.json"]
             self.assertEqual(json.loads(result)["score"], score)
             self.assertEqual("REASON" in result, names == ["*"])

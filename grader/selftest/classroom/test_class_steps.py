@@ -173,6 +173,8 @@ class Calendar(IntakeClass):
         for score, cell in (0, ""), (4, "4"):
             self.code(f"d/bob_2_2{score}_rpc.c", score)
             self.assertIn("2026-10-08", self.do(f"d --lab rpc {self.POST}", 1))
+            self.assertEqual(self.posted(), ["10", ""])
+            self.reviewed(*f"d --lab rpc {self.POST}".split())
             self.assertEqual(self.posted(), ["10", cell])
             pathlib.Path(f"d/bob_2_2{score}_rpc.c").unlink()
 

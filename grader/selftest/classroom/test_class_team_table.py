@@ -133,4 +133,4 @@ class TeamTable(IntakeClass):
                 ("name,team\nann,1\nbob,\n", 1, "no two students have")):
             self.assertRegex(self.grade(table, status), cause)
             self.assertRegex("\n".join(
-                doubts.about_course(course_file.find(ROOT))), cause)
+                map(str, doubts.about_course(course_file.find(ROOT)))), cause)

@@ -62,7 +62,7 @@ class Term(Results):
                 ({"student": "bob", "total": "excused"}, ["100", "EX", "0"]),
                 ({"student": "*", "test": "*", "worth": 0}, ["0", "0", "0"])):
             self.write("overrides.json", [{**entry, "reason": "x"}])
-            self.command("--term", self.folder, "--out", self.folder / "term.csv")
+            self.reviewed("--term", self.folder, "--out", self.folder / "term.csv")
             rows = self.table("term.csv", "name")
             self.assertEqual([rows[name]["total, %"] for name in ("ada", "bob", "eve")], totals)
 
@@ -74,7 +74,7 @@ class Term(Results):
                                  "percent_a_day": 50})
         marks = self.marks()
         self.assertEqual(marks["fay"].final, 2)  # in the zone of the due date
-        self.assertIn("flags the submission as late", marks["gil"].notices[0])
+        self.assertIn("flags the submission as late", str(marks["gil"].notices[0]))
 
     def test_only_a_flag_before_the_deadline_needs_review(self):
         for name, time in ("fay", "12:10"), ("gil", "11:50"):

@@ -51,7 +51,7 @@ class Terms(InstantClass):
             "slip days decide", "first times", "corrected times",
             "too late for a team", "absent partners", "withheld comments",
             "shared undeclared points", "safety deductions", "released steps",
-            "selected attempts", "partners by override"})
+            "selected attempts", "partners by override", "doubted grades"})
         with self.subTest("the tables of kit 1.22"):
             self.older_tables.compare()
 

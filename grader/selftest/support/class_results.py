@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import tempfile
 import unittest
 from importlib.util import find_spec
@@ -118,13 +119,25 @@ class Results(unittest.TestCase):
     def report(self, *words, status=None):
         return self.command("--report", self.folder, *words, status=status)
 
+    def reviewed(self, *words):
+        """Runs a command, and again with the codes of its warnings. Returns
+        the first output."""
+        said = self.command(*words)
+        codes = re.findall(r"--reviewed (\w{6})\)", said)
+        if codes:
+            self.command(*words, *(f"--reviewed={code}" for code in codes))
+        return said
+
+    def report_reviewed(self, *words):
+        return self.reviewed("--report", self.folder, *words)
+
     def close(self):
         told = standing.read(self.folder)
         told.warnings += closing.check(self.folder, told)
         return closing.write(self.folder, told)
 
     def warnings(self):
-        return "\n".join(standing.read(self.folder).warnings)
+        return "\n".join(map(str, standing.read(self.folder).warnings))
 
     def table(self, name, key):
         """The rows of a CSV file that was written, by one column."""

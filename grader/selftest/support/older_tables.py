@@ -16,6 +16,7 @@ import sys
 import tempfile
 
 from previous_kit import WITH_COURSE_FILES, released_tree
+from term_checks import codes_in
 from term_model import NAMES
 
 IDS = re.compile(r"(?i)\b(student|name|id|login|email|number)\b")
@@ -78,7 +79,8 @@ class OlderTables:
             os.chdir(copy)
             os.environ["CONCLAVE_COURSE"] = str(copy / "course.ini")
             for words in commands:
-                self.test.run_command(*words)
+                _, said = self.test.run_command(*words)
+                self.test.run_command(*words, *codes_in(said))
         self.jobs.append((str(copy), self.test.now.isoformat(), commands))
         self.tables.append(take_tables(copy))
 

@@ -20,6 +20,12 @@ def counted(facts, extended):
     return found
 
 
+def codes_in(text):
+    """The options that accept a report's warnings."""
+    codes = re.findall(r"--reviewed (\w{6})\)", text)
+    return [word for code in codes for word in ("--reviewed", code)]
+
+
 class Checks:
     """A part of the class Term, whose attributes it uses."""
 
@@ -49,11 +55,25 @@ class Checks:
                             0, model.TESTS))):
                 test.assertGreaterEqual(after[key], old)
 
+    def settle(self, name, page):
+        """Accepts the lab's warnings. Until then, no upload has a student whom
+        a warning about late days names."""
+        codes = codes_in(page)
+        late = "".join(re.findall(r"\w+ \(\d+\), days late", page))
+        for student in filter(late.__contains__, self.facts.students):
+            self.test.assertNotRegex(self.feedback(name), f"(?m)^{student}")
+            self.counts["doubted grades"] += 1
+        if codes or "the grade fell" in page:
+            self.checked("--report", f"{name}-results", "--column", name,
+                         "--canvas", self.export(name), *codes,
+                         *["--missing", self.missing] * bool(self.missing))
+
     def check_files(self, name):
         """Every file and page has the model's total."""
         test, results = self.test, self.top / f"{name}-results"
         rows = test.table(results / "marks.csv", "name")
         page = (results / "index.html").read_text()
+        self.settle(name, page)
         posted = test.table(results / "canvas.csv", "Student") \
             if (results / "canvas.csv").exists() else {}
         test.assertFalse(self.facts.dropped & set(rows))

@@ -17,7 +17,7 @@ import shutil
 import term_model as model
 import term_tables
 import term_tests
-from term_checks import Checks
+from term_checks import Checks, codes_in
 from term_model import CLASS, EXCUSED, HELD, NAMES, PENDING, Work
 
 LABS = ("rpc", "election", "later")  # The last is lab 2's second deadline.
@@ -493,7 +493,9 @@ class Term(Checks):
         if any(wanted[key] == PENDING for key in wanted.keys() - held):
             self.checked(*words, statuses=[2])
             return
-        self.checked(*words)
+        said = self.checked(*words)
+        if "warnings concern" in said:
+            self.checked(*words, *codes_in(said))
         rows = self.test.table("term.csv", "name")
         self.test.assertFalse(self.facts.dropped & set(rows))
         for student in set(self.facts.students) - self.facts.dropped:

@@ -85,7 +85,7 @@ class SlipperyTerm(Term):
     def total(self, _):
         """The table agrees with marks.csv, and waits for --accept."""
         (self.top / "term.csv").unlink(missing_ok=True)
-        self.command("--term", "--out", "term.csv")
+        _, said = self.command("--term", "--out", "term.csv")
         if not (self.top / "term.csv").exists():
             return
         table = self.test.table("term.csv", "name")
@@ -93,8 +93,11 @@ class SlipperyTerm(Term):
             for student, row in rows.items():
                 self.check_accepted(lab, student)
                 other = model.HELD if "held back" in row["why"] else "EX"
-                self.test.assertEqual(table[student][f"{lab}-results"],
-                                      row["percent"] or other)
+                cell = table[student][f"{lab}-results"]
+                if cell == "in doubt":
+                    self.test.assertRegex(said, f"a total, .*{student}")
+                else:
+                    self.test.assertEqual(cell, row["percent"] or other)
 
     # Slips
 
@@ -341,5 +344,9 @@ class SlipperyTerm(Term):
         sent = self.feedback(lab)
         for student, row in rows.items() if sent else ():
             self.check_accepted(lab, student)
-            if row["status"] != model.PENDING:
+            is_sent = re.search(f"(?m)^{student}", sent)
+            if not (is_sent or row["status"] == model.PENDING):
+                test.assertIn('id="warnings"', pathlib.Path(
+                    f"{lab}-results/index.html").read_text())
+            elif is_sent:
                 test.assertRegex(sent, f"(?m)^{student}.*: {grade_of(row)}")

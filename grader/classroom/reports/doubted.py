@@ -1,0 +1,67 @@
+"""Finds the grades that open warnings put in doubt. Those are not posted.
+
+A warning concerns the students whom it names, or else the whole class. The
+tables below have the exceptions.
+"""
+
+from __future__ import annotations
+
+from typing import Iterable, List, Set
+
+from ..common.notice import Notice, causes, kind_of, students_of
+from ..marks.partners import submitter
+from ..roster.identity import label
+from .standing import Class
+
+REMEDY = ("Correct each cause, or accept its warning with the code shown, and "
+          "run the command again.")
+# These say what a file cannot deliver, or are about other students.
+_NOBODY = {
+    "pending", "pending-cells", "not-in-gradebook", "hand-entered",
+    "excused-in-moodle", "excused-in-gradescope", "partner-score",
+    "above-maximum", "posted-without-work", "upload-as-export", "many-drops",
+    "autograder-column", "kept-version"}
+# A student without a submission may have one that was overlooked.
+_ABSENT = {
+    "not-a-submission", "symbolic-link", "not-a-file", "other-owner",
+    "no-clone", "empty-section", "canvas-group", "not-listed", "several-rows",
+    "unknown-group"}
+# Everyone who shares the named students' upload.
+_TEAMS = {"partner-submitted", "partner-too-late", "flaky",
+          "unreadable-upload"}
+
+
+def find(told: Class, warnings: Iterable[Notice]) -> Set[str]:
+    """`warnings` are those that are open."""
+    graded = told.graded
+    uploads = {row.student: submitter(row) for row in told.rows}
+    absent = {mark.student for mark in told.marks if mark.is_missing}
+    named: Set[str] = set()
+    teams: Set[str] = set()
+    for warning in causes(warnings):
+        kind, students = kind_of(warning), students_of(warning)
+        if kind in _NOBODY:
+            continue
+        if students is None and kind not in _ABSENT:
+            return {row.student for row in graded}
+        named.update(students or (), absent if kind in _ABSENT else ())
+        if kind in _TEAMS:
+            teams.update(uploads.get(name, name) for name in students or ())
+    return {row.student for row in graded
+            if row.student in named or submitter(row) in teams}
+
+
+def is_everyone(told: Class) -> bool:
+    return 0 < len(told.doubted) == len(told.graded)
+
+
+def lines(told: Class) -> List[str]:
+    """What was left out, and how to post it."""
+    if not told.doubted:
+        return []
+    names = "; ".join(label(row) for row in told.rows
+                      if row.student in told.doubted)
+    what = "No file for upload was written, because warnings concern every " \
+        "grade" if is_everyone(told) else \
+        f"Left out of the uploads, because warnings concern them: {names}"
+    return [f"{what}. {REMEDY}"]

@@ -1,0 +1,79 @@
+"""A grade that an open warning concerns is in no file for upload."""
+
+import pathlib
+import re
+import zipfile
+
+from intake_class import COURSE, IntakeClass
+
+REPORT = "--report rpc-results --canvas export.csv --column rpc --missing 0"
+EVERYONE = {"ann": "9", "bob": "8", "cem": "7", "dee": "0"}
+
+
+class Doubts(IntakeClass):
+    def setUp(self):
+        super().setUp()
+        self.write("course.ini", COURSE.replace(
+            "[lab election]\ndue = 2026-10-15\n", ""))
+        self.write("export.csv", "Student,ID,Section,rpc (1)\n"
+                   "ann,1,A,\nbob,2,A,\ncem,3,A,\ndee,4,A,\n")
+        for number, name in enumerate(("ann", "bob", "cem"), 1):
+            self.code(f"d/{name}_{number}_70{number}_a.c", 10 - number)
+        self.do("d --lab rpc")
+        self.do(REPORT)
+        self.assertEqual(self.posted(), EVERYONE)
+
+    def posted(self):
+        rows = self.table("rpc-results/canvas.csv", "Student")
+        return {name: row["rpc (1)"] for name, row in rows.items()}
+
+    def sent(self):
+        with zipfile.ZipFile("rpc-results/feedback-canvas.zip") as archive:
+            return [name[:3] for name in archive.namelist()]
+
+    def review(self, line, said):
+        code, = re.findall(r"--reviewed (\w{6})\)", said)
+        self.do(f"{line} --reviewed {code}")
+
+    def test_only_the_student_whom_a_warning_concerns_is_left_out(self):
+        pathlib.Path("d/bob_2_702_a.c").rename("d/bob_LATE_2_705_a.c")
+        self.code("d/bob_LATE_2_705_a.c", 10)
+        self.do("d --lab rpc", 1)
+        said = self.do(REPORT, 1)
+        self.assertRegex(said, r"Left out .*: bob \(2\)\. .*code shown")
+        self.assertEqual(self.posted(), {**EVERYONE, "bob": ""})
+        self.assertEqual(self.sent(), ["ann", "cem"])
+        self.do("--term --out term.csv", 1)
+        rows = self.table("term.csv", "name")
+        self.assertEqual([rows[name]["total, %"] for name in ("ann", "bob")],
+                         ["90", "in doubt"])
+        self.review(REPORT, said)
+        self.assertEqual(self.posted(), {**EVERYONE, "bob": "10"})
+        self.assertEqual(self.sent(), ["ann", "bob", "cem"])
+
+    def test_a_new_doubt_deletes_a_file_that_has_the_grade(self):
+        self.write("rpc-results/overrides.json", [
+            {"student": "cem", "total": "+0", "reason": "Bonus"}])
+        self.do(REPORT, 1)
+        self.do("--report rpc-results", 1)
+        self.assertEqual(self.posted(), {**EVERYONE, "cem": ""})
+        self.write("course.ini", pathlib.Path("course.ini").read_text()
+                   + "extensions = ann: 2020-01-01\n")
+        self.assertIn("was deleted", self.do("--report rpc-results", 1))
+
+    def test_an_ignored_file_may_be_the_work_of_an_absent_student(self):
+        self.write("d/dee.txt", "int score = 5;")
+        self.do("d --lab rpc", 1)
+        self.do(REPORT, 1)
+        self.assertEqual(self.posted(), {**EVERYONE, "dee": ""})
+
+    def test_a_warning_about_the_class_withholds_every_file(self):
+        self.write("course.ini", pathlib.Path("course.ini").read_text()
+                   .replace("percent_a_day = 10", "percent_a_day = 0.1"))
+        said = self.do(REPORT, 1)
+        self.assertIn("No file for upload was written", said)
+        self.do("--term --out term.csv", 1)
+        self.assertEqual([path.name for path in pathlib.Path().rglob("*")
+                          if re.match("canvas|feedback|term", path.name)], [])
+        self.review(REPORT, said)
+        self.assertEqual(self.posted(), EVERYONE)
