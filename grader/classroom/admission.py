@@ -34,8 +34,7 @@ def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
     results = inputs.results
     new = [entry for entry in entries
            if entry.id and not any(one.kind == COMMIT for one in entry.offered)
-           and stored(results, entry.student).meta.get("submission")
-           != entry.shown]
+           and not _has_name(stored(results, entry.student), entry)]
     for other in other_labs.with_other_deadline(results, inputs.plan, labs):
         records = history.read(other)
         for entry in new:
@@ -45,25 +44,29 @@ def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
                     f"{entry.shown} was submitted for another lab: {other} "
                     "has that very attempt. Nothing was changed. Name the "
                     f"download of {', '.join(labs)}, or add --reassign")
-    rows = [Graded(entry.student, results, entry.facts()) for entry in entries]
+    rows = [Graded.of(entry.student, results, entry.facts())
+            for entry in entries]
     for roster, _ in inputs.exports:
         for text in matching.other_assignment(roster, rows):
             raise Trouble(f"{text}, or add --reassign. Nothing was changed")
 
 
-def stored(results: pathlib.Path, student: str) -> Graded:
-    folder = results / store.STUDENTS / student
-    return Graded(student, folder, store.read_json(folder / store.META) or {})
+def stored(results: pathlib.Path, student: str) -> Optional[Graded]:
+    return store.read_meta(results / store.STUDENTS / student)
 
 
-def _was_graded(entry: Entry, one: Graded, records: Sequence[history.Record]
-                ) -> bool:
+def _has_name(one: Optional[Graded], entry: Entry) -> bool:
+    return one is not None and one.person.submission == entry.shown
+
+
+def _was_graded(entry: Entry, one: Optional[Graded],
+                records: Sequence[history.Record]) -> bool:
     """Whether a result or a record has the same file names and content."""
     uploads = {old.upload for old in records if old.submission == entry.shown}
-    if one.meta.get("submission") == entry.shown:
-        if "upload" not in one.meta:
+    if one and _has_name(one, entry):
+        if one.upload.digest is None:
             return _has_sources(entry, one)
-        uploads.add(one.meta["upload"])
+        uploads.add(one.upload.digest)
     return bool(uploads) and fingerprint(entry) in uploads
 
 
@@ -87,22 +90,19 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
     attempt to grade. A partner who needs other files gets an extra entry.
     With `wanted`, the attempts are inspected for code first."""
     results = inputs.results
-    rows = {one.student: one for one in pending.with_pending(results, [
-        stored(results, path.parent.name)
-        for path in store.of_students(results, store.META)])}
+    rows = {one.student: one for one in pending.with_pending(
+        results, store.read_all_meta(results))}
     gradable = {name: entry.as_of(name)
                 for entry in sorted(entries, key=lambda entry: entry.when)
                 for name in entry.partners}
     for name in [name for name in rows if is_whole_class or name in gradable]:
         # Of an interrupted download, only what was graded is left.
-        rows[name] = stored(results, name)
-        if rows[name].meta:
-            rows[name].meta[pending.GONE] = True
-        else:
-            del rows[name]
+        del rows[name]
+        if old := stored(results, name):
+            rows[name], old.standing.is_gone = old, True
     for entry in entries:
         gradable[entry.student] = entry
-        rows[entry.student] = Graded(
+        rows[entry.student] = Graded.of(
             entry.student, results / store.STUDENTS / entry.student,
             {**entry.facts(), "upload": fingerprint(entry),
              "handed_in": newest_time(entry.paths)})
@@ -111,8 +111,8 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
     try:
         with store.locked(results, "attempts"):
             if wanted is not None:
-                inspection.inspect(results, entries, {
-                    name: rows[name].meta["upload"] for name in names}, wanted)
+                inspection.inspect(results, entries, {name: str(
+                    rows[name].upload.digest) for name in names}, wanted)
             attempts = penalties.attempts_of(inputs, list(rows.values()), labs)
             attempts.note_download(names)
     except Trouble:  # The report gives the error, and checks the attempts.
@@ -130,16 +130,16 @@ def _save_replaced(results: pathlib.Path, gradable: Mapping[str, Entry],
         reported = marks_table.reported_times(results)
         for name, row in rows.items():
             old = stored(results, name)
-            if not old.meta:
+            if not old:
                 continue
             if lateness.earlier_attempt(old):
                 _save_earlier(results, old, records)
                 continue
-            has_partners = bool(old.meta.get("partners"))
-            if row.meta.get(pending.GONE):
+            has_partners = bool(old.person.partners)
+            if row.standing.is_gone:
                 is_replaced = name in gradable or has_partners
-            elif "upload" in old.meta:
-                is_replaced = old.meta["upload"] != row.meta.get("upload")
+            elif old.upload.digest is not None:
+                is_replaced = old.upload.digest != row.upload.digest
             else:
                 is_replaced = name in gradable and \
                     not _was_graded(gradable[name], old, ())
@@ -164,8 +164,9 @@ def _record(old: Graded, records: history.History, reported: Mapping[str, str]
             ) -> None:
     record = history.record_of(records, old)
     if not record.times:  # No report of this kit has recorded it.
-        when = old.meta.get("when", "")
-        record.times = (([when] if when else []) if "upload" in old.meta
+        when = old.upload.when
+        record.times = (([when] if when else [])
+                        if old.upload.digest is not None
                         else [reported.get(old.student, when)])
 
 
@@ -173,10 +174,10 @@ def _save_earlier(results: pathlib.Path, old: Graded, records: history.History
                   ) -> None:
     """Keeps an earlier attempt that was graded, because the next download may
     lack its files."""
-    graded = from_json(old.meta["attempt"])
+    graded = from_json(old.upload.attempt)
     if graded.kind == SAVED and not graded.home:
         history.save_files(results, old)
-    for attempt in map(from_json, old.meta["offered"]):
+    for attempt in map(from_json, old.upload.offered):
         is_graded = attempt.name and attempt[:2] == (FILES, graded.id)
         if not is_graded:
             continue
@@ -184,6 +185,6 @@ def _save_earlier(results: pathlib.Path, old: Graded, records: history.History
         own = records.setdefault(old.student, [])
         if all(record.submission != attempt.name for record in own):
             own.insert(0, history.Record(
-                old.meta["sha256"], "", attempt.name, False,
-                [graded.when or ""], content=old.meta["content"],
+                old.grading.sha256, "", attempt.name, False,
+                [graded.when or ""], content=old.grading.content or "",
                 version=attempt.version, serial=attempt.serial))

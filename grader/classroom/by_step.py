@@ -50,11 +50,11 @@ def directory(options: argparse.Namespace, plan: CourseFile) -> pathlib.Path:
 
 
 def _status(one: Graded) -> str:
-    if one.meta.get("pending"):
+    if one.standing.pending:
         return page.PENDING
-    if one.meta.get("absent"):
+    if one.upload.absent:
         return page.MISSING
-    return page.REFUSED if one.meta.get("refused") else page.GRADED
+    return page.REFUSED if one.grading.refused else page.GRADED
 
 
 def write(out: pathlib.Path, inputs: Inputs,
@@ -67,7 +67,7 @@ def write(out: pathlib.Path, inputs: Inputs,
            if one.student in current]
     teams, warnings = everyone(checks, own, inputs, labs)
     rows, chosen = Attempts(checks, teams, None, own).rows()
-    rows = [one for one in rows if not one.meta.get("dropped")]
+    rows = [one for one in rows if not one.person.dropped]
     found = closing.write_steps(
         out, inputs.plan.name, [(one, _status(one)) for one in rows],
         [one for one in rows if _status(one) == page.GRADED],
@@ -91,5 +91,5 @@ def write(out: pathlib.Path, inputs: Inputs,
     lines += ["", f"For a lecture, without names: {out / stuck.PAGE}",
               f"For staff, by student: {out / stuck.TABLE}"]
     return lines, warnings + chosen + [
-        from_text(f"{label(one)} was not checked: {one.meta['pending']}")
-        for one in rows if one.meta.get("pending")]
+        from_text(f"{label(one)} was not checked: {one.standing.pending}")
+        for one in rows if one.standing.pending]

@@ -160,7 +160,7 @@ def run(submitted: pathlib.Path, settings: Settings,
             result = dict(retries.settle(result, lambda labs, names: _once_more(
                 top, path, (labs, names), settings, root, limit)))
     result["findings"] = [*findings, *result.get("findings", ()),
-                          *retries.to_look_at(result)]
+                          *retries.provisional(result)["look"]]
     result["notes"] = [*settings.left_out(), *notes, *work.notes,
                        *result.get("notes", ())]
     return {**result, "points": settings.points}

@@ -34,11 +34,11 @@ GIVEN, _RECORD, _FILES = "given", "given.json", "files"
 
 def check_new(entry: Entry, inputs: Inputs, labs: Sequence[str]) -> None:
     """Raises Trouble if a file's name would give a student a second row."""
-    if entry.people or admission.stored(inputs.results, entry.student).meta:
+    if entry.people or admission.stored(inputs.results, entry.student):
         return
     with contextlib.suppress(identity.Unknown):
         row = _row_of(entry.student, inputs, labs)
-        if row.student != entry.student and not row.meta.get("absent"):
+        if row.student != entry.student and not row.upload.absent:
             raise Trouble(
                 f"{entry.shown} seems to belong to {identity.label(row)}, who "
                 f"has an upload; to replace it, add --student {entry.student}")
@@ -52,11 +52,11 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
     except identity.Unknown as error:
         if inputs.rosters or error.similar:
             raise
-        row = Graded(entries.plain(name), inputs.results, {"absent": True})
+        row = Graded.of(entries.plain(name), inputs.results, {"absent": True})
     place = inputs.results / GIVEN / row.student
-    entry = _entry(place, row.meta)
-    facts = {**entry.facts(), "upload": row.meta.get("upload", "")}
-    if row.meta.get("is_given"):
+    entry = _entry(place, {**vars(row.person), **vars(row.upload)})
+    facts = {**entry.facts(), "upload": row.upload.digest or ""}
+    if row.upload.is_given:
         facts = store.read_json(place / _RECORD) or facts
     privacy.mkdir(place.parent)
     with tempfile.TemporaryDirectory(dir=place.parent, prefix=".") as scratch:
@@ -65,7 +65,7 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
         for line in unpack.unpack(Entry("", tuple(paths)), files):
             print(f"note: {line}")
         when = datetime.datetime.fromisoformat(
-            row.meta.get("handed_in") or entries.newest_time(paths))
+            row.upload.handed_in or entries.newest_time(paths))
         for path in files.rglob("*"):
             os.utime(path, (when.timestamp(), when.timestamp()))
         store.write_json(made / _RECORD, facts)
@@ -130,7 +130,7 @@ def _first_upload(entry: Entry, found: Sequence[Entry], inputs: Inputs
                   ) -> Optional[Entry]:
     """A student who had no upload may have one now, under another name."""
     own = entry.people[0]
-    rows = [Graded(upload.student, inputs.results, upload.facts())
+    rows = [Graded.of(upload.student, inputs.results, upload.facts())
             for upload in found]
     for kept in inputs.rosters:
         people = matching.match(kept.roster, rows).people

@@ -58,7 +58,7 @@ def _join_history(results: pathlib.Path, split: Mapping[str, str]) -> None:
     reported = marks_table.reported_times(results)
     for former, name in split.items():  # the newest first
         old = admission.stored(results, former)
-        if old.meta:
+        if old:
             admission.save(results, old, records, reported)
         if former in records:
             records[name] = records.pop(former) + records.get(name, [])

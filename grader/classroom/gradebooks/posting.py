@@ -161,7 +161,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
             if cells.set(person, sheet.number(mark.final * factor)):
                 filled.ours.append((person, one, mark))
     strangers = [label(one) for one in found.strangers
-                 if not one.meta.get("dropped")
+                 if not one.person.dropped
                  and not told.mark_of(one.student).is_missing]
     if waiting and not has_old_grade:  # The warning about them says the rest.
         filled.notes.append(f"not graded yet, so their cells in {platform} "

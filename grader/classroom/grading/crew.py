@@ -191,8 +191,8 @@ def sample(entries: Sequence[Entry], results: pathlib.Path, count: int
            ) -> List[Entry]:
     """Whom to grade twice: those who have points, for there most can differ;
     by content hash, so that it is always the same."""
-    order = {one.student: (one.score == 0, str(one.meta["sha256"]))
+    order = {one.student: (one.score == 0, one.grading.sha256)
              for one in store.each(results)
-             if one.labs and not one.meta["trouble"]}
+             if one.labs and not one.grading.trouble}
     found = [one for one in entries if one.student in order]
     return sorted(found, key=lambda one: order[one.student])[:count]

@@ -126,7 +126,7 @@ def pairs(results: pathlib.Path) -> List[Pair]:
     found = []
     for second in store.read_all(results, store.AGAIN):
         first = store.read(results / store.STUDENTS / second.student)
-        if first is not None and first.meta["key"] == second.meta["key"]:
+        if first is not None and first.grading.key == second.grading.key:
             found.append(Pair(
                 first.student, first.score, second.score,
                 compare.differences(first.result, second.result)))

@@ -13,7 +13,7 @@ from basics.lab_names import name_of
 from ..intake import written_work, download, written
 from ..intake.written_work import Wanted
 from ..intake.attempt import FILES, SAVED, TAG
-from ..intake.content import AS_HANDED_OUT
+from ..intake.content import untouched
 from ..intake.digests import MAX_ATTEMPTS
 from ..intake.entries import Entry
 from ..intake.unpack import Refused, fingerprint
@@ -79,7 +79,7 @@ def _has_code(entry: Entry, wanted: Wanted, results: pathlib.Path, key: str
             top, notes = written.gather(files, wanted.stages, wanted.labs,
                                         wanted.kit)
             if any(on_disk.is_dir(top / stage)
-                   and f"{stage}/ {AS_HANDED_OUT}" not in notes
+                   and untouched(stage) not in notes
                    for stage in wanted.stages
                    if name_of(stage) in wanted.labs):
                 return True

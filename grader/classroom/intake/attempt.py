@@ -6,7 +6,9 @@ of earlier downloads, and marks/selection.py decides which one counts.
 
 from __future__ import annotations
 
-from typing import Any, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, List, NamedTuple, Optional, Sequence, Tuple
+
+from ..results.records import Upload
 
 # Where an attempt's files are, and what its id is then.
 DOWNLOAD = "download"  # the newest upload; its file names, joined by "/"
@@ -62,10 +64,10 @@ def from_json(values: Sequence[Any]) -> Attempt:
                             listed_for=tuple(attempt.listed_for))
 
 
-def graded_in(meta: Mapping[str, Any]) -> Optional[Attempt]:
+def graded_in(upload: Upload) -> Optional[Attempt]:
     """The attempt of a result; None if that is the download as it is."""
-    return from_json(meta["attempt"]) if meta.get("attempt") else None
+    return from_json(upload.attempt) if upload.attempt else None
 
 
-def is_plain_clone(meta: Mapping[str, Any]) -> bool:
-    return any(kind == COMMIT for kind, *_ in meta.get("offered", ())[:1])
+def is_plain_clone(upload: Upload) -> bool:
+    return any(kind == COMMIT for kind, *_ in upload.offered[:1])

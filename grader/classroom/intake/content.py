@@ -118,9 +118,13 @@ def _what_else(folder: pathlib.Path) -> str:
     return f", only {printable(files[0].name)} ({kind}){more}"
 
 
+def untouched(stage: str) -> str:
+    return f"{stage}/ {AS_HANDED_OUT}"
+
+
 def _untouched(chosen: Chosen, asked: Sequence[str], kits: Kit) -> List[str]:
     """Those of the labs that are graded in which nobody has worked."""
-    return [f"{stage}/ {AS_HANDED_OUT}" for stage, mine in chosen.items()
+    return [untouched(stage) for stage, mine in chosen.items()
             if stage in asked and all(one.code in kits.given for one in mine)]
 
 

@@ -40,6 +40,7 @@ class WrittenWork(NamedTuple):
     notes: List[str]
     findings: List[str]      # of unpacking
     unasked: List[str]       # the files that never make an upload late
+    broken: Sequence[str] = ()  # how the findings about damaged archives start
 
     def graded_texts(self) -> Dict[str, bytes]:
         """What decides whether two uploads have the same written work."""
@@ -65,7 +66,7 @@ def unpack(entry: Entry, folder: pathlib.Path, wanted: Wanted) -> WrittenWork:
     """Fills a new directory, as unpack.unpack() does. Raises Refused."""
     unpacked = _unpacked(entry, folder)
     texts, notes = answers.find(folder, wanted.stages, wanted.labs, wanted.kit)
-    work = WrittenWork({}, notes, unpacked.findings, [])
+    work = WrittenWork({}, notes, unpacked.findings, [], unpacked.broken)
     for stage, text in texts.items():
         if not answers.is_blank(text, stage, wanted.kit):
             work.files[f"{stage}.md"] = text

@@ -75,7 +75,7 @@ def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
               "".join(_quiz(one, saved[one.student], is_key) for one in rows))
     _page(folder / "index.html", "Interviews", _index(rows, saved, warnings))
     store.write_json(folder / _MADE,
-                     {one.student: one.meta["sha256"] for one in rows})
+                     {one.student: one.grading.sha256 for one in rows})
     manual.write_template(folder / manual.INTERVIEW_TEMPLATE,
                           f"Interview ({POINTS}) [personal]", told.rows,
                           told.comma)
@@ -85,9 +85,9 @@ def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
 def outdated(results: pathlib.Path, rows: Sequence[Graded]) -> List[str]:
     """A note if a sheet shows other code than the student's graded code."""
     made = store.read_json(results / store.INTERVIEWS / _MADE) or {}
-    names = [label(one) for one in rows if one.meta["sha256"]
-             and made.get(one.student, one.meta["sha256"])
-             != one.meta["sha256"]]
+    names = [label(one) for one in rows if one.grading.sha256
+             and made.get(one.student, one.grading.sha256)
+             != one.grading.sha256]
     return [f"the interview sheets of {'; '.join(names)} show an earlier "
             f"submission; run --interviews {results}"] if names else []
 

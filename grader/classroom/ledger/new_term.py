@@ -32,9 +32,8 @@ def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
         return
     known = 0
     for entry in entries:
-        meta = store.read_json(
-            results / store.STUDENTS / entry.student / store.META) or {}
-        known += meta.get("upload") == fingerprint(entry)
+        old = store.read_meta(results / store.STUDENTS / entry.student)
+        known += bool(old and old.upload.digest == fingerprint(entry))
     if 2 * known <= len(entries):
         raise Trouble(
             f"{results} has accepted grades that seem to be from another "
@@ -67,7 +66,7 @@ def _other_class(accepted: Sequence[Row], entries: Sequence[Entry],
                  inputs: Inputs) -> Iterator[str]:
     """A few latecomers may have a download of their own."""
     directory = identity.Directory([
-        store.Graded(row["student"], inputs.results, {
+        store.Graded.of(row["student"], inputs.results, {
             "name": row["name"], "ids": row["ids"].split(rows.SEPARATOR)})
         for row in accepted])
 

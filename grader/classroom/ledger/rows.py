@@ -82,15 +82,15 @@ def of_class(grades: Class) -> List[Row]:
     for over in grades.policy.overrides:
         decisions.setdefault(over.student, []).append(over)
     late = grades.policy.late
-    found = [{**_row(one, {}, is_test_student=one.meta.get("is_test_student")),
+    found = [{**_row(one, {}, is_test_student=one.upload.is_test_student),
               "grade": DROPPED} for one in grades.dropped]
     for one in grades.rows:
         mark = grades.mark_of(one.student)
         penalty = mark.penalty
         found.append(_row(
-            one, mark.as_json(), partner=one.meta.get("with"),
-            teams="platform" if one.meta.get("is_platforms_team") else "",
-            selected=one.meta.get("selected"),
+            one, mark.as_json(), partner=one.standing.shared_by,
+            teams="platform" if one.standing.is_platforms_team else "",
+            selected=one.standing.selected,
             tests=one.labs and f"{one.score:g} of {one.max_score:g}",
             points=_entries(
                 (name, f"{column.score:g} of {column.max_score:g}")
@@ -105,8 +105,8 @@ def of_class(grades: Class) -> List[Row]:
                 *decisions.get(EVERYBODY, ()),
                 *decisions.get(one.student, ())))),
             gradebook=mark.excused if mark.is_excused_by_gradebook else "",
-            options=one.labs and f"{one.meta.get('options')}, grader "
-                                 f"{one.meta.get('grader')}",
+            options=one.labs and f"{one.grading.options}, grader "
+                                 f"{one.grading.grader}",
             submitted=late and lateness.submitted(one, late),
             deadline=penalty.due and f"{penalty.due:%Y-%m-%d %H:%M %z}"))
     return sorted(found, key=lambda row: row["student"])
@@ -119,7 +119,7 @@ def of_last_report(results: pathlib.Path) -> List[Row]:
         grade = store.read_json(path)
         source = path.parent.with_name(grade.get("with") or path.parent.name)
         work = (store.read_json(source / store.META) or {}).get("sha256")
-        found.append(_row(Graded(path.parent.name, path.parent, {
+        found.append(_row(Graded.of(path.parent.name, path.parent, {
             **grade.get("identity", {}), "sha256": work}), grade))
         if "with" not in grade:  # The work may have been a partner's.
             del found[-1]["work"]
@@ -132,7 +132,7 @@ def _row(one: Graded, grade: Mapping[str, Any], **columns: object) -> Row:
         columns, student=one.student, name=identity.real_name(one),
         label=identity.label(one),
         ids=SEPARATOR.join(across_labs.lasting_ids(one)),
-        work=str(one.meta.get("sha256") or "")[:8],
+        work=one.grading.sha256[:8],
         grade=f"{grade['final']:g} of {grade['max_score']:g}"
         if "final" in grade else EXCUSED if "excused" in grade else PENDING,
         calculation=SEPARATOR.join([
@@ -214,7 +214,7 @@ def pair(rows: Sequence[Row], earlier: Sequence[Row]) -> Dict[str, str]:
     when a student's work arrives by another route."""
     same = {name: name for name in {row["student"] for row in rows}
             & {row["student"] for row in earlier}}
-    these, those = ([Graded(row["student"], pathlib.Path(), {
+    these, those = ([Graded.of(row["student"], pathlib.Path(), {
         "name": row["name"], "ids": row["ids"].split(SEPARATOR)})
         for row in some if row["student"] not in same]
         for some in (rows, earlier))

@@ -83,13 +83,13 @@ def about_first_time(rows: Sequence[Graded], choice: Choice, upload: Graded
     first = choice.first
     if first is None or first.is_listed and first.kind != SAVED:
         return
-    if first.when and upload.meta.get("when_from"):
+    if first.when and upload.upload.when_from:
         yield notice(
             "first-time", "{}: the submission time is now {}, but the files "
             "are unchanged, so they keep their first time, {}. If the files "
             "should have changed, download them again; if the first time was "
             'wrong, give the correct time under "submitted" in late.json',
-            named(*rows), times.from_iso(upload.meta["when"]),
+            named(*rows), times.from_iso(upload.upload.when),
             times.from_iso(first.when))
     else:
         yield notice(
@@ -113,7 +113,7 @@ def about_rivals(choice: Choice, row_of: Callable[[str], Graded],
     winner = named(row_of(choice.winner.uploader))
     for rival, why in choice.rivals:
         result = result_of(rival.attempt)
-        if result and result.meta.get("refused"):
+        if result and result.grading.refused:
             continue
         template = ("{0} also submitted, but the upload of {1} counts for the "
                     f"team, because {why.value.format(name='{1}')}")
@@ -136,6 +136,6 @@ def team_reason(choice: Choice, name: str) -> str:
 
 
 def _points(result: Optional[Graded]) -> str:
-    if result is None or result.meta.get("pending"):
+    if result is None or result.standing.pending:
         return "no result yet"
     return f"{result.score:g} points"

@@ -1,6 +1,6 @@
 """Finds work in a git clone that the graded commit lacks, and doubtful times.
 
-The facts are in meta["clone"] (intake/platforms.py).
+The facts are in Upload.clone (intake/platforms.py).
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ def check(team: Sequence[Graded],
           late: Optional[Late]) -> Tuple[List[Notice], List[str]]:
     """Warnings, and remarks that affect no grade. The submitter is first."""
     one = team[0]
-    facts = one.meta.get("clone", {})
+    facts = one.upload.clone
     warnings = list(_about_classroom50(one, facts, late))
     remarks = []
     for branch, when, is_punctual in _left_out(team, facts.get("changes", {}),
@@ -51,7 +51,7 @@ def _left_out(
         late: Optional[Late]) -> Iterator[Tuple[str, datetime.datetime, bool]]:
     """Each branch with newer code, its date, and whether that is in time."""
     one = team[0]
-    attempt = graded_in(one.meta)
+    attempt = graded_in(one.upload)
     is_tagged = attempt is not None and attempt.kind == TAG
     cutoff = attempts.cutoff(one, late)
     limits = ([cutoff] if cutoff else []) + [
@@ -85,7 +85,7 @@ def _about_classroom50(one: Graded, facts: Mapping[str, Any],
             "uncollected",
             "the clone has the submission {}, but scores.csv does not; "
             "collect the scores and download again", max(facts["uncollected"]))
-    if not late or not facts.get("pushes") or one.meta.get("when_from") or \
+    if not late or not facts.get("pushes") or one.upload.when_from or \
             one.student in late.submitted:
         return
     committed, pushed = facts["pushes"][0]

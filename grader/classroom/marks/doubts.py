@@ -178,7 +178,7 @@ def about_course(plan: CourseFile, formats: Formats = Formats(),
             found.append(from_text(error))
         else:
             found += roster.warnings
-            directory = identity.Directory([Graded(
+            directory = identity.Directory([Graded.of(
                 f"line {one.line}", plan.roster,
                 {"name": one.name, "ids": [*one.ids, one.number]})
                 for one in (*roster.people, *former)])

@@ -15,7 +15,7 @@ from basics import on_disk
 
 from ..intake.attempt import (COMMIT, DOWNLOAD, FILES, MISSING, SAVED, TAG,
                               Attempt, from_json, graded_in)
-from ..results import inspections, history, pending, store
+from ..results import inspections, history, store
 from ..results.history import History, Record
 from ..results.store import Graded
 from ..roster import identity, people
@@ -42,7 +42,7 @@ def collect(results: pathlib.Path, uploads: Sequence[Graded],
     for upload in uploads:
         home = submitter(upload)
         names, own_records = authors[home], records.get(home, ())
-        needs_all = upload.meta.get("upload") in without_code or \
+        needs_all = upload.upload.digest in without_code or \
             not selecting.isdisjoint(names)
         own = [_inspected(upload, attempt, without_code)
                for attempt in _of_upload(results, upload, names, own_records,
@@ -60,24 +60,25 @@ def collect(results: pathlib.Path, uploads: Sequence[Graded],
 
 def is_gone(upload: Graded) -> bool:
     """Whether the last download no longer has this upload."""
-    return bool(upload.meta.get(pending.GONE))
+    return upload.standing.is_gone
 
 
 def has_result(upload: Graded, attempt: Attempt) -> bool:
     """Whether the upload's result is, or will be, for the attempt's files."""
     return _was_selected(upload, attempt) or \
-        attempt.kind == SAVED and attempt.id == upload.meta.get("sha256")
+        attempt.kind == SAVED and attempt.id == upload.grading.sha256
 
 
 def shows_history(upload: Graded) -> bool:
     """Whether the download lists all attempts of the upload's students. If
     that is not recorded, it does if it lists any."""
-    kinds = {kind for kind, *_ in upload.meta.get("offered", ())}
-    return bool(upload.meta.get("has_history", kinds - {COMMIT}))
+    kinds = {kind for kind, *_ in upload.upload.offered}
+    known = upload.upload.has_history
+    return bool(kinds - {COMMIT}) if known is None else known
 
 
 def _was_selected(upload: Graded, attempt: Attempt) -> bool:
-    graded = graded_in(upload.meta) or Attempt(DOWNLOAD, _paths(upload), "")
+    graded = graded_in(upload.upload) or Attempt(DOWNLOAD, _paths(upload), "")
     if attempt.id:
         kinds = {graded.kind, attempt.kind}
         return graded.id == attempt.id and (
@@ -89,28 +90,28 @@ def _was_selected(upload: Graded, attempt: Attempt) -> bool:
 
 def _inspected(upload: Graded, attempt: Attempt, without_code: AbstractSet[str]
                ) -> Attempt:
-    key = upload.meta.get("upload") if attempt.kind == DOWNLOAD \
+    key = upload.upload.digest if attempt.kind == DOWNLOAD \
         else f"{attempt.kind}/{attempt.id}"
     # A lab's tests may give points for changes in an earlier lab's files.
-    has_points = has_result(upload, attempt) and upload.meta.get("score")
+    has_points = has_result(upload, attempt) and upload.grading.score
     return attempt._replace(without_code=str(key)) \
         if key in without_code and not has_points else attempt
 
 
 def _when(upload: Graded) -> str:
-    return str(upload.meta.get("when") or "")
+    return upload.upload.when
 
 
 def _paths(upload: Graded) -> str:
-    return "/".join(upload.meta.get("paths", ()))
+    return "/".join(upload.person.paths)
 
 
 def _has_names(upload: Graded) -> bool:
     """Whether the platform gives the files of each attempt new names."""
-    meta = upload.meta
-    return bool(meta.get("id") or meta.get("partners") or "has_history" in meta
-                ) and not meta.get("clone") and \
-        identity.platform_of(upload) != people.MOODLE
+    return bool(upload.person.id or upload.person.partners
+                or upload.upload.has_history is not None) \
+        and not upload.upload.clone \
+        and identity.platform_of(upload) != people.MOODLE
 
 
 def _of_upload(results: pathlib.Path, upload: Graded, authors: Tuple[str, ...],
@@ -118,11 +119,11 @@ def _of_upload(results: pathlib.Path, upload: Graded, authors: Tuple[str, ...],
                ) -> List[Attempt]:
     """The last attempt comes first. With `needs_all`, saved files are an
     attempt even if no time tells them from the last upload."""
-    meta, is_late = upload.meta, bool(upload.meta.get("late"))
+    is_late = upload.upload.late
     last = Attempt(
         DOWNLOAD, _paths(upload), repeats.last_time(upload, late), is_late,
-        authors, meta.get("submission", "") if _has_names(upload) else "",
-        meta.get("version", 0), meta.get("serial", 0), submitter(upload),
+        authors, upload.person.submission if _has_names(upload) else "",
+        upload.upload.version, upload.upload.serial, submitter(upload),
         last_of=authors, listed_for=authors, is_punctual=not is_late
         and identity.platform_of(upload) == people.CANVAS)
     for record in records:  # A group may have lost members since.
@@ -133,14 +134,14 @@ def _of_upload(results: pathlib.Path, upload: Graded, authors: Tuple[str, ...],
         found += _recorded(results, upload, last, record, late, needs_all)
     if repeats.source_of(upload, late) == store.LATE:  # That time is final.
         found = [attempt._replace(digests=()) for attempt in found]
-    listed = meta.get("attempt_times", {})  # by version, from a table
+    listed = upload.upload.attempt_times  # by version, from a table
     return [_with_result(upload, attempt._replace(
         when=attempt.when or listed.get(str(attempt.version), "")))
         for attempt in found]
 
 
 def _in_download(upload: Graded, last: Attempt) -> Iterator[Attempt]:
-    offered = list(map(from_json, upload.meta.get("offered", ())))
+    offered = list(map(from_json, upload.upload.offered))
     if offered and offered[0].kind == TAG:
         tag = offered.pop(0)
         yield last._replace(kind=TAG, id=tag.id)
@@ -148,7 +149,7 @@ def _in_download(upload: Graded, last: Attempt) -> Iterator[Attempt]:
             yield last._replace(last_of=())
     else:
         yield last
-    contents = upload.meta.get("earlier_contents", {})
+    contents = upload.grading.earlier_contents
     for attempt in offered:
         digest = contents.get(attempt.when or attempt.id)
         yield attempt._replace(home=last.home,
@@ -160,7 +161,6 @@ def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
               record: Record, late: Optional[Late], needs_all: bool
               ) -> List[Attempt]:
     """The attempts of an earlier download, one for each of its times."""
-    meta = upload.meta
     is_canvas = identity.platform_of(upload) == people.CANVAS
     attempt = Attempt(
         SAVED, record.work, "", record.is_late,
@@ -169,9 +169,10 @@ def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
         last.home, tuple(filter(None, (record.work, record.content))),
         is_punctual=is_canvas and not record.is_late)
     whens = list(repeats.noted(upload, record, late))
-    names = meta.get("submission") or ", ".join(meta.get("group_paths", ()))
-    is_graded = (record.work, record.submission) == (meta.get("sha256"), names)
-    if record.upload == meta.get("upload") and not meta.get("clone"):
+    names = upload.person.submission or ", ".join(upload.person.group_paths)
+    is_graded = (record.work, record.submission) == (upload.grading.sha256,
+                                                     names)
+    if record.upload == upload.upload.digest and not upload.upload.clone:
         attempt = attempt._replace(kind=DOWNLOAD, id=last.id, name="")
     elif not is_graded or earlier_attempt(upload):
         # A table may have had the last time before the last download.
@@ -188,7 +189,7 @@ def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
                                                   record.work))
                   or _was_selected(upload, attempt)):
             # A refused upload has no files, and a clone has its commits.
-            if record.content == record.work or meta.get("clone"):
+            if record.content == record.work or upload.upload.clone:
                 return []
             attempt = attempt._replace(kind=MISSING, id="")
     return [attempt._replace(when=when) for when in dict.fromkeys(whens)]
@@ -196,10 +197,10 @@ def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
 
 def _with_result(upload: Graded, attempt: Attempt) -> Attempt:
     """Adds what grading has found out."""
-    if upload.meta.get("pending") or not has_result(upload, attempt):
+    if upload.standing.pending or not has_result(upload, attempt):
         return attempt
     attempt = attempt._replace(has_work=not (
-        upload.meta.get("refused") or deadlines.has_no_work(upload)))
+        upload.grading.refused or deadlines.has_no_work(upload)))
     return attempt._replace(digests=tuple(sorted(repeats.digests(upload)))) \
         if _was_selected(upload, attempt) else attempt
 
@@ -209,7 +210,7 @@ def _left_behind(upload: Graded, attempts: Sequence[Attempt],
     """Without the download, only graded and saved files are left. A table
     may have lost the upload's row as well."""
     recorded = [when for record in records for when in record.times
-                if record.upload == upload.meta.get("upload")]
+                if record.upload == upload.upload.digest]
     found = []
     for attempt in attempts:
         is_last_graded = attempt.last_of and not earlier_attempt(upload)
@@ -217,7 +218,7 @@ def _left_behind(upload: Graded, attempts: Sequence[Attempt],
             continue
         if is_last_graded or _was_selected(upload, attempt):
             attempt = _with_result(upload, attempt._replace(
-                kind=SAVED, id=upload.meta["sha256"],
+                kind=SAVED, id=upload.grading.sha256,
                 digests=tuple(sorted(repeats.digests(upload)))))
         elif attempt.kind != SAVED:
             attempt = attempt._replace(kind=MISSING, id="")

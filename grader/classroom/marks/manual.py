@@ -68,7 +68,7 @@ def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
             ["name", "id", heading, "comment"],
             *([real_name(one), one.student, "", ""]
               for team in _teams(rows) for one in team
-              if not one.meta.get("absent"))], comma))
+              if not one.upload.absent)], comma))
 
 
 def not_imported(results: pathlib.Path,
@@ -155,7 +155,7 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
         manual = found[first[column.name.lower()].name]
         for student in _by_student(column, directory, True):
             whose = directory.row(student)
-            if not (whose.meta.get("absent") or student in manual.points):
+            if not (whose.upload.absent or student in manual.points):
                 missing[student] = label(whose)
                 manual.points[student] = 0.0, ""
                 manual.missing.add(student)
@@ -179,7 +179,7 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
 def _teams(students: Sequence[Graded]) -> List[List[Graded]]:
     teams: Dict[str, List[Graded]] = {}
     for member in students:
-        teams.setdefault(member.meta.get("team") or submitter(member),
+        teams.setdefault(member.standing.team or submitter(member),
                          []).append(member)
     return list(teams.values())
 
@@ -268,7 +268,7 @@ def _share(name: str, column: Manual, teams: Iterable[Sequence[Graded]],
             column.shared[row.student] = (
                 column.points[partner.student][0], "" if is_private
                 else column.shareable.get(partner.student, ""))
-            if not row.meta.get("dropped"):
+            if not row.person.dropped:
                 filled[row.student] = f"{label(row)} (from {label(partner)})"
     return [notice(
         "partners-points", "the empty cells of '{}' were filled with a "
@@ -294,11 +294,11 @@ def _giver(column: Manual, team: Sequence[Graded]) -> Optional[Graded]:
     counts, or else any if they agree. If the column is not declared, it must
     be a member who has submitted."""
     def counts(row: Graded) -> bool:
-        return not (row.meta.get("with") or row.meta.get("absent"))
+        return not (row.standing.shared_by or row.upload.absent)
 
     givers = [row for row in team if row.student in column.points
               and row.student not in column.missing
-              and (column.scope == TEAM or row.meta.get("has_upload")
+              and (column.scope == TEAM or row.standing.has_upload
                    or counts(row))]
     givers = list(filter(counts, givers)) or givers
     is_agreed = len({column.points[row.student][0] for row in givers}) == 1

@@ -45,14 +45,14 @@ def warnings(rows: Sequence[Graded], late: Optional[Late]) -> List[Notice]:
 
 def _is_contradicted(row: Graded, late: Late) -> bool:
     """Versions of Moodle count from the deadline, or from its extension."""
-    status = row.meta.get("moodle_status")
-    if not status or row.meta.get("dropped") or \
+    status = row.upload.moodle_status
+    if not status or row.person.dropped or \
             repeats.source_of(row, late) != people.MOODLE:
         return False
     dues = [late.due]
-    if row.meta.get("until"):
-        dues.append(times.latest(times.from_iso(row.meta["until"]), late.zone))
-    when = times.earliest(times.from_iso(row.meta["when"]), late.zone)
+    if row.person.until:
+        dues.append(times.latest(times.from_iso(row.person.until), late.zone))
+    when = times.earliest(times.from_iso(row.upload.when), late.zone)
     delays = [when.astimezone(datetime.timezone.utc) - due for due in dues]
 
     def days(delay: datetime.timedelta) -> int:

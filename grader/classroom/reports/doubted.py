@@ -13,14 +13,14 @@ from ..marks.partners import submitter
 from ..roster.identity import label
 from .standing import Class
 
-REMEDY = ("Correct each cause, or accept its warning with the code shown, and "
+REMEDY = ("Check each warning, correct its cause or add the code shown, and "
           "run the command again.")
 # These say what a file cannot deliver, or are about other students.
 _NOBODY = {
     "pending", "pending-cells", "not-in-gradebook", "hand-entered",
     "excused-in-moodle", "excused-in-gradescope", "partner-score",
     "above-maximum", "posted-without-work", "upload-as-export", "many-drops",
-    "autograder-column", "kept-version"}
+    "autograder-column", "other-column", "kept-version"}
 # A student without a submission may have one that was overlooked.
 _ABSENT = {
     "not-a-submission", "symbolic-link", "not-a-file", "other-owner",

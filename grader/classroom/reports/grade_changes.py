@@ -45,7 +45,7 @@ def find(results: pathlib.Path) -> List[Change]:
             continue
         tests = compare.differences(before.result, now.result, hashes=False)
         if tests or before.score != now.score or \
-                before.meta.get("refused") != now.meta.get("refused"):
+                before.grading.refused != now.grading.refused:
             changes.append(Change(now.student, before.score, now.score,
                                   _why(before, now), tests))
     return changes
@@ -58,11 +58,11 @@ def _why(before: store.Graded, now: store.Graded) -> str:
                         ("grader", "a different kit"),
                         ("options", "different options"),
                         ("sandbox", "a different sandbox")):
-        if before.meta.get(name) != now.meta.get(name):
+        if getattr(before.grading, name) != getattr(now.grading, name):
             parts.append(words)
-    if before.meta.get("trouble"):
+    if before.grading.trouble:
         parts.append("the earlier run did not finish")
-    if not parts and before.meta.get("key") != now.meta.get("key"):
+    if not parts and before.grading.key != now.grading.key:
         parts.append("a different compiler, Python or environment")
     return ", ".join(parts) or ("no known cause: same submission, kit and "
                                 "options")

@@ -59,7 +59,7 @@ class Term:
         deadlines.hold_back(rows, late)
         points, more = manual.resolved(inputs.columns, rows)
         # Until a result exists, test names cannot be checked.
-        waits = not labs and any(one.meta.get("pending") for one in rows)
+        waits = not labs and any(one.standing.pending for one in rows)
         decisions, repeated = overrides.combined(overrides.resolved(
             [over for over in inputs.overrides
              if over.what == overrides.TOTAL or not waits],
@@ -90,18 +90,13 @@ class Term:
 
     def _derive(self, results: pathlib.Path) -> List[lateness.Spent]:
         folders = sorted((results / store.STUDENTS).iterdir())
-        students = []
-        for path in folders:
-            meta = store.read_json(path / store.META)
-            if meta:
-                students.append(Graded(path.name, path, meta))
-        own = pending.with_pending(results, students)
+        own = pending.with_pending(results, store.read_all_meta(results))
         if not own:  # an archive that has only the grades
             charged = []
             for path in folders:
                 grade = store.read_json(path / store.GRADE) or {}
                 charged.append(
-                    (Graded(path.name, path, grade.get("identity", {})),
+                    (Graded.of(path.name, path, grade.get("identity", {})),
                      lateness.Penalty(free_days=grade.get("free_days", 0))))
             return charged
         first = next((one for one in store.each(results) if one.labs), None)
@@ -115,11 +110,11 @@ class Term:
             submitted.hold_back(inputs.sources)
         rows, _ = submitted.rows()
         spent = [(one, lateness.penalty_of(one, late)
-                  if late and not one.meta.get("absent")
+                  if late and not one.upload.absent
                   else lateness.Penalty()) for one in rows]
         # Reading every result is slow, and needed only if work may not count.
         excuses = any(over.score.is_excused for over in inputs.overrides)
-        if any(excuses or one.meta.get("excused") or not one.meta.get("score")
+        if any(excuses or one.person.excused or not one.grading.score
                for one, penalty in spent if penalty.free_days):
             found = self.grades(results, inputs)
             return [(one, mark.penalty)

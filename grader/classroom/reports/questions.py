@@ -63,7 +63,7 @@ def table_path(told: Class) -> pathlib.Path:
 def without_points(told: Class) -> List[Graded]:
     """The submitters for whom no imported table has points of their own."""
     column = told.policy.manual.get(_COLUMN)
-    return [row for row in told.rows if not row.meta.get("absent")
+    return [row for row in told.rows if not row.upload.absent
             and not (column and row.student in column.points)]
 
 

@@ -56,19 +56,20 @@ def grade_text(one: Graded, mark: Mark, gradebooks: Gradebooks = Gradebooks()
                if step not in summed]
     if remarks:
         parts += ["", "Included above:", *remarks]
-    if one.meta.get("has_upload"):
-        reason = one.meta.get("team_reason")
+    if one.standing.has_upload:
+        reason = one.standing.team_reason
         parts += ["", "Your team's grade is for the upload of "
-                  + one.meta["with_name"]
+                  + one.standing.with_name
                   + (f", because {reason}." if reason else ".")]
-    elif one.meta.get("with"):
-        parts += ["", f"Submitted together with {one.meta['with_name']}."]
+    elif one.standing.shared_by:
+        parts += ["", f"Submitted together with {one.standing.with_name}."]
     if mark.why:
         heading = "Why it is 0" if mark.final <= 0 else "Look at this first"
         parts += ["", f"{heading}: {view.without_secrets(mark.why)}"]
-    for name, heading in (("notes", "Notes on your files:"),
-                          ("findings", "Unexpected files or actions:")):
-        found = [sentence for sentence in view.public(one.meta.get(name, ()))
+    for texts, heading in (
+            (one.grading.notes, "Notes on your files:"),
+            (one.grading.findings, "Unexpected files or actions:")):
+        found = [sentence for sentence in view.public(texts)
                  if sentence != mark.why and f"  {sentence}" not in parts]
         if found:
             parts += ["", heading, *(f"  {sentence}" for sentence in found)]
@@ -76,9 +77,9 @@ def grade_text(one: Graded, mark: Mark, gradebooks: Gradebooks = Gradebooks()
         parts += ["", "Provisional: the grader itself failed in some tests. "
                   "They give no points until", "your instructor has reviewed "
                   "them."]
-    if not one.meta["sha256"]:
+    if not one.grading.sha256:
         return "\n".join(parts) + "\n"
-    parts += ["", "Content {}, kit {}, grader {}, sandbox {}, {}".format(
-        str(one.meta["sha256"])[:16], *(one.meta.get(name, "?") for name in (
-            "kit", "grader", "sandbox", "options")))]
+    used = one.grading
+    parts += ["", f"Content {used.sha256[:16]}, kit {used.kit}, grader "
+                  f"{used.grader}, sandbox {used.sandbox}, {used.options}"]
     return "\n".join(parts) + "\n"

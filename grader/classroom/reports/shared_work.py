@@ -21,6 +21,7 @@ from ..marks.overrides import EVERYBODY
 from ..marks.partners import submitter
 from ..marks.points_table import TEAM
 from ..results import for_student, store
+from ..results.records import Person, Upload
 from ..results.store import Graded
 from ..roster import matching
 from .running_sum import grade_text
@@ -42,13 +43,13 @@ class SharedWork:
     def is_shared(self, row: Graded) -> bool:
         """Whether other students may see this student's page on a platform.
         Partners who have all submitted have separate pages."""
-        if row.meta.get("partners") or matching.may_be_canvas_group(row):
+        if row.person.partners or matching.may_be_canvas_group(row):
             return True
-        return any(member.meta.get("with") and not member.meta["submission"]
+        return any(member.standing.shared_by and not member.person.submission
                    for member in self._teams[submitter(row)])
 
     def _members(self, row: Graded) -> Set[str]:
-        names = {*row.meta.get("partners", ()), *(
+        names = {*row.person.partners, *(
             member.student for member in self._teams[submitter(row)])}
         return names & self._places.keys()
 
@@ -98,7 +99,7 @@ class SharedWork:
         with tempfile.TemporaryDirectory(prefix="cv-class-") as name:
             work = _anonymous(row, pathlib.Path(name))
             for_student.write(work.folder, work.full(),
-                              work.meta.get("refused", ""), work.source)
+                              work.grading.refused, work.source)
             for_student.show_final(work, mark.as_final())
             store.write_text(
                 work.folder / store.FOR_STUDENT / for_student.GRADE,
@@ -107,7 +108,5 @@ class SharedWork:
 
 
 def _anonymous(row: Graded, folder: pathlib.Path) -> Graded:
-    meta = {key: row.meta[key] for key in (
-        "sha256", "refused", "trouble", "look", "notes", "findings", "kit",
-        "grader", "sandbox", "options") if key in row.meta}
-    return Graded(_TEAM, folder, meta, row.result, row.source or row.folder)
+    return Graded(_TEAM, folder, Person(), Upload(), row.grading,
+                  result=row.result, source=row.source or row.folder)

@@ -40,7 +40,7 @@ def prepare(told: Class) -> Dict[str, pathlib.Path]:
 def _add_late_students(path: pathlib.Path, told: Class) -> None:
     late = told.policy.late
     uploaders = {partners.submitter(row) for row in told.rows
-                 if late and row.meta.get("late")
+                 if late and row.upload.late
                  and not lateness.submitted(row, late)}
     if uploaders and not on_disk.exists(path):
         store.write_text(

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import itertools
 import pathlib
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Dict, FrozenSet, List, Optional, Sequence, Set, Tuple
 
 from basics import on_disk
@@ -71,8 +71,8 @@ class Table:
         seen: Dict[FrozenSet[str], pathlib.Path] = {}
         for at, ((results, _), told) in enumerate(zip(labs, classes)):
             _enter(at, told, self._rows, results.name)
-            runs = frozenset(one.meta["request"] for one in told.rows
-                             if "request" in one.meta)
+            runs = frozenset(one.upload.request for one in told.rows
+                             if one.upload.request)
             if runs and seen.setdefault(runs, results) != results:
                 self._warn(at, self._rows, notice(
                     "lab-twice", "{} has the same lab and submissions as {}, "
@@ -205,15 +205,15 @@ def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
         if one.student in same:
             row = by_student[id(same[one.student])]
         else:
-            row = _Row(Graded(one.student, one.folder, dict(one.meta)))
+            row = _Row(one.copy())
             rows.append(row)
-        row.who.meta.update(
-            id_columns={**row.who.meta.get("id_columns", {}),
-                        **one.meta.get("id_columns", {})},
-            numbers=[*row.who.meta.get("numbers", ()),
-                     *across_labs.canvas_ids(one)],
-            ids=[*identity.ids_of(row.who), *across_labs.lasting_ids(one)],
-            names=[*identity.names_of(row.who), *identity.names_of(one)])
+        who = row.who
+        who.person = replace(
+            who.person,
+            id_columns={**who.person.id_columns, **one.person.id_columns},
+            numbers=[*who.person.numbers, *across_labs.canvas_ids(one)],
+            ids=[*identity.ids_of(who), *across_labs.lasting_ids(one)],
+            names=[*identity.names_of(who), *identity.names_of(one)])
         mark = told.mark_of(one.student)
         if mark.is_held:
             row.withheld[at] = HELD

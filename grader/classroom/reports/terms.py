@@ -84,6 +84,6 @@ def _copied(now: Sequence[Graded], then: Sequence[Graded]) -> List[str]:
 
 def _is_same(one: Graded, other: Graded) -> bool:
     """Whether two results are one person's."""
-    number = one.meta.get("id")
+    number = one.person.id
     return one.student == other.student or \
-        bool(number) and number == other.meta.get("id")
+        bool(number) and number == other.person.id

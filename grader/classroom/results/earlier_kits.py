@@ -1,8 +1,9 @@
 """Converts what earlier kits stored in a results directory to today's form.
 
 Opening a directory calls convert(). It changes no result.json, and writes only
-files that kit 1.22 reads too. Two conversions are elsewhere, because they need
-the next download: renamed students (joining.py) and teams (marks/attempts.py).
+files that kit 1.22 reads too. Stored sentences are converted as they are read
+(earlier_wording.py). Renamed students (joining.py) and teams
+(marks/attempts.py) need the next download.
 """
 
 from __future__ import annotations
@@ -11,7 +12,6 @@ import contextlib
 import csv
 import io
 import pathlib
-import re
 from typing import Any, Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
 from basics import on_disk
@@ -19,7 +19,7 @@ from conclave.course import released, scoring
 from conclave.submissions import kit_files
 
 from ..common import cells
-from ..common.notice import Notice, from_text, notice
+from ..common.notice import Notice, notice
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 from . import store
@@ -29,12 +29,6 @@ Rows = List[List[object]]
 _PEOPLE, _MANUAL = "people.json", "manual.json"
 _COPYING_KITS = ("1.0", "1.1", "1.2", "1.3", "1.4")
 _CANVAS_IDS = ("SIS Login ID", "SIS User ID", "Integration ID")
-_IGNORED = {
-    "not-a-submission": r"(?P<fact>.+) was ignored: it is not a submission",
-    "symbolic-link": r"(?P<fact>.+) was ignored: it is a symbolic link; .*",
-    "not-a-file": r"(?P<fact>.+) was ignored: it is not a file or directory",
-    "no-clone": r"scores\.csv has a submission of (?P<fact>.+), but no .*",
-    "unread-times": r"Brightspace's download was not [^:]+: (?P<fact>.+); .*"}
 _MAX_NAMES = 5
 
 
@@ -240,34 +234,8 @@ def _is_edited(results: pathlib.Path) -> bool:
 def has_copied_inputs(results: pathlib.Path) -> bool:
     """Kits up to 1.4 copied --overrides and --late into the results."""
     return on_disk.exists(results / store.CLASS) and any(
-        str(graded.meta.get("kit")).partition("+")[0] in _COPYING_KITS
+        graded.grading.kit.partition("+")[0] in _COPYING_KITS
         for graded in store.each(results))
-
-
-def ignored(listed: Json) -> List[Json]:
-    """class.json's warnings about the download, as in Notice.as_json(). Kits
-    up to 1.22 stored only their texts."""
-    if "ignored" in listed:
-        return list(listed["ignored"])
-    found = []
-    for text in listed.get("refused", ()):
-        data = from_text(text).as_json()
-        for kind, pattern in _IGNORED.items():
-            match = re.fullmatch(pattern, text)
-            if match:
-                data.update(kind=kind, facts=[match["fact"]],
-                            template="{}".join(part.replace("{", "{{").replace(
-                                "}", "}}") for part in (text[:match.start(
-                                    "fact")], text[match.end("fact"):])))
-        found.append(data)
-    return found
-
-
-def kit_of(graded: store.Graded) -> str:
-    """The kit whose tests gave a result. Up to 1.22, an option chose it."""
-    pinned = re.search(r", kit ([^,]+)", str(graded.meta.get("options")))
-    version = pinned[1] if pinned else str(graded.meta.get("kit") or "1.0")
-    return version.partition("+")[0]
 
 
 def about_packages(graded: Sequence[store.Graded]) -> List[Notice]:
@@ -284,7 +252,7 @@ def about_packages(graded: Sequence[store.Graded]) -> List[Notice]:
 
 
 def _was_not_told(student: store.Graded) -> bool:
-    top = student.folder / store.SUBMISSION / student.meta.get("top", "")
+    top = student.folder / store.SUBMISSION / student.grading.top
     for lab in student.labs:
         deduction = scoring.deduction_of(lab)
         # Lab 1 has no safety test, so its deduction affects few students.

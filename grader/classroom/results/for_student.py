@@ -73,7 +73,7 @@ def show_final(one: store.Graded, final: Final) -> None:
         return
     result = at_home(one.full())
     view = shown.look(adjusted(result, final) if is_adjusted else result)
-    _write_summaries(one.folder, view, one.meta.get("refused", ""))
+    _write_summaries(one.folder, view, one.grading.refused)
     replace_file(stamp, wanted)
 
 

@@ -63,16 +63,16 @@ def write(results: pathlib.Path, history: History) -> None:
 def record_of(history: History, one: Graded) -> Record:
     """The record of a result. It becomes the student's newest."""
     records = history.setdefault(one.student, [])
-    key = one.meta["sha256"], one.meta.get("submission", "")
+    key = one.grading.sha256, one.person.submission
     found = next((old for old in records if (old.work, old.submission) == key),
-                 Record(key[0], "", key[1], bool(one.meta.get("late"))))
-    found.upload = one.meta.get("upload", "")
-    found.content = one.meta.get("content", "")
-    found.version = one.meta.get("version", 0)
-    found.serial = one.meta.get("serial", 0)
-    if one.meta.get("partners") or "has_history" in one.meta:
+                 Record(key[0], "", key[1], one.upload.late))
+    found.upload = one.upload.digest or ""
+    found.content = one.grading.content or ""
+    found.version = one.upload.version
+    found.serial = one.upload.serial
+    if one.person.partners or one.upload.has_history is not None:
         found.authors = list(dict.fromkeys(
-            [*found.authors, one.student, *one.meta.get("partners", ())]))
+            [*found.authors, one.student, *one.person.partners]))
     records[:] = [*(old for old in records if old is not found), found]
     return found
 
@@ -80,13 +80,12 @@ def record_of(history: History, one: Graded) -> Record:
 def note_ungraded(history: History, upload: Graded, when: str) -> None:
     """Keeps the time of a numbered upload in whose place an earlier attempt
     was graded. A later download may have its files without the time."""
-    meta = upload.meta
     records = history.setdefault(upload.student, [])
-    records[:] = [
-        Record("", meta["upload"], meta["submission"], False, [when],
-               version=meta["version"], serial=meta["serial"]),
-        *(old for old in records
-          if old.work or old.submission != meta["submission"])]
+    records[:] = [Record(
+        "", upload.upload.digest or "", upload.person.submission, False,
+        [when], version=upload.upload.version, serial=upload.upload.serial),
+                  *(old for old in records if old.work
+                    or old.submission != upload.person.submission)]
 
 
 def files_of(results: pathlib.Path, student: str, work: str) -> pathlib.Path:
@@ -95,7 +94,7 @@ def files_of(results: pathlib.Path, student: str, work: str) -> pathlib.Path:
 
 def save_files(results: pathlib.Path, one: Graded) -> None:
     """Call this before other work replaces a result."""
-    place = files_of(results, one.student, one.meta["sha256"])
+    place = files_of(results, one.student, one.grading.sha256)
     if on_disk.is_dir(one.folder / store.SUBMISSION) \
             and not on_disk.exists(place):
         privacy.mkdir(place.parent)

@@ -38,7 +38,7 @@ def bare(text: str) -> str:
 
 def text(one: Graded) -> str:
     """lost.txt; "" if nothing was lost."""
-    here = one.folder / store.SUBMISSION / str(one.meta.get("top", ""))
+    here = one.folder / store.SUBMISSION / one.grading.top
     there = str(one.result.get("submission", ""))
     lines: List[str] = []
     points = 0.0
@@ -62,7 +62,7 @@ def text(one: Graded) -> str:
         remark = f" ({real_only.REMARK})" if real_only.applies(test) else ""
         lines += ["",
                   f"{less:g} points: {test['name']}, {test['title']}{remark}",
-                  f"  {guard(line, str(one.meta.get('sandbox', '')))}"]
+                  f"  {guard(line, one.grading.sandbox)}"]
     for lab in one.labs:
         for cause in causes.unpaid(lab):
             points += cause.points

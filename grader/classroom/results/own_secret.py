@@ -30,7 +30,7 @@ def create_if_new(results: pathlib.Path) -> Optional[pathlib.Path]:
             graded = owner.latest(results)
             if graded is None:
                 store.write_text(path, secrets.token_urlsafe(32) + "\n")
-            elif "own secret" in str(graded.meta.get("options")):
+            elif graded.grading.run.own_secret:
                 raise Trouble(
                     f"{results} was graded with {path}, which is missing. "
                     "Restore that file, or change the seeds with --secret FILE"

@@ -14,6 +14,7 @@ from conclave.course.course_file import Assignment, CourseFile
 
 from ..common.trouble import Trouble
 from . import pending, store
+from .records import RunOptions
 
 
 def latest(results: pathlib.Path) -> Optional[store.Graded]:
@@ -73,10 +74,10 @@ def check_report(results: pathlib.Path, labs: Sequence[str]) -> None:
 
 
 def check_grading(results: pathlib.Path, plan: CourseFile, labs: Sequence[str],
-                  options: str) -> None:
+                  options: RunOptions) -> None:
     """Trouble if grading would contradict the directory. A command may add a
-    lab, a course or a secret. `options` is from Options.told()."""
-    found = list(_contradictions(results, plan, labs, options.split(", ")))
+    lab, a course or a secret."""
+    found = list(_contradictions(results, plan, labs, options))
     if found:
         raise Trouble(f"{results} {'. It '.join(found)}. Nothing was "
                       "changed. Correct the command, or add --reassign to "
@@ -84,7 +85,7 @@ def check_grading(results: pathlib.Path, plan: CourseFile, labs: Sequence[str],
 
 
 def _contradictions(results: pathlib.Path, plan: CourseFile,
-                    labs: Sequence[str], options: Sequence[str]
+                    labs: Sequence[str], options: RunOptions
                     ) -> Iterator[str]:
     one = latest(results)
     if one is None:
@@ -93,25 +94,20 @@ def _contradictions(results: pathlib.Path, plan: CourseFile,
             yield (f"is the course's directory for {', '.join(planned)}, but "
                    f"this command grades {', '.join(labs)}")
         return
-    used = str(one.meta.get("options")).split(", ")
+    used = one.grading.run
     own = [lab["name"] for lab in one.labs]
-    if used[0] != options[0] and not set(own) <= set(labs):
+    if list(used.labs) != list(options.labs) and not set(own) <= set(labs):
         yield (f"belongs to {', '.join(own)}, but this command grades "
                f"{', '.join(labs) or 'all labs'}")
-    if _setting(options, "only") and not _setting(used, "only"):
+    if options.only and not used.only:
         yield ("has whole grades, which --only would replace with those of a "
                "few tests (--report with --rerun STUDENT TEST keeps the rest)")
     course = pending.listed(results).get("course")
-    if plan.path is None and _setting(used, "course file"):
+    if plan.path is None and used.course:
         yield "was graded with a course file, but this command found none"
     elif course and plan.path and course != plan.name:
         yield (f"belongs to the course '{course}', but {plan.path} is for "
                f"'{plan.name}'")
-    old, new = _setting(used, "secret"), _setting(options, "secret")
-    if old not in ("", new) and not _setting(options, "published seeds"):
+    if used.secret not in ("", options.secret) and not options.published:
         yield ("was graded with a secret, but this command has "
-               + ("a different one" if new else "none"))
-
-
-def _setting(options: Sequence[str], name: str) -> str:
-    return next((one for one in options if one.startswith(f"{name} ")), "")
+               + ("a different one" if options.secret else "none"))

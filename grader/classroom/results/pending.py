@@ -8,7 +8,6 @@ of date. The student is pending until a result does.
 
 from __future__ import annotations
 
-import dataclasses
 import pathlib
 import re
 from typing import Any, Dict, List, Mapping, Sequence
@@ -18,7 +17,6 @@ from . import store
 from .store import Graded
 
 Facts = Mapping[str, Any]  # what meta.json will say about a submission
-GONE = "is_gone"  # in a row's meta: the last download does not have it
 
 
 def listed(results: pathlib.Path) -> Dict[str, Any]:
@@ -48,14 +46,14 @@ def expect_one(results: pathlib.Path, student: str, facts: Facts) -> None:
 
 def with_pending(results: pathlib.Path, graded: Sequence[Graded]
                  ) -> List[Graded]:
-    """Adds a row for each missing result, and sets meta["pending"] to the
-    reason in every row that has no usable result."""
+    """Adds a row for each missing result, and gives the reason in every row
+    that has no usable result."""
     data = listed(results)
-    rows = {one.student: dataclasses.replace(one, meta={
-        **one.meta, "pending": Reason(one.meta["trouble"])
-        if one.meta.get("trouble") else None,
-        GONE: one.student not in data.get("submissions", [one.student])})
-        for one in graded}
+    rows = {one.student: one.copy() for one in graded}
+    for student, row in rows.items():
+        trouble = row.grading.trouble
+        row.standing.pending = Reason(trouble) if trouble else None
+        row.standing.is_gone = student not in data.get("submissions", rows)
     for student, shown in data.get("submissions", {}).items():
         facts = data.get("expected", {}).get(student) or {
             "submission": shown,
@@ -63,12 +61,13 @@ def with_pending(results: pathlib.Path, graded: Sequence[Graded]
         old = rows.get(student)
         if old is None:
             why = "no results yet"
-        elif facts.get("request") not in (None, old.meta.get("request")):
+        elif facts.get("request") not in (None, old.upload.request):
             why = "the results are for an earlier submission, kit or options"
         else:
             continue
         if facts.get("part"):
             why += f" (--part {facts['part']})"
-        rows[student] = Graded(student, results / store.STUDENTS / student, {
-            **facts, "findings": [], "sha256": "", "pending": Reason(why)})
+        rows[student] = Graded.of(student, results / store.STUDENTS / student,
+                                  facts)
+        rows[student].standing.pending = Reason(why)
     return [rows[name] for name in sorted(rows)]

@@ -8,6 +8,7 @@ share one record. Graded.full() reads the complete result again.
 from __future__ import annotations
 
 import pathlib
+from dataclasses import replace
 from typing import Any, Dict, List, Optional, Tuple
 
 from adapters import shown
@@ -38,14 +39,14 @@ def read_all(results: pathlib.Path) -> List[Graded]:
     found = []
     for one in store.each(results):
         first = next(iter(failed_public(one)), None)
-        found.append(Graded(one.student, one.folder, one.meta, {
+        found.append(replace(one, source=one.folder, result={
             "score": one.score, "max_score": one.max_score,
             "failure": first and as_shown(one.result, first["name"]),
             "real_only": real_only.sentence(one.result),
             "labs": [{**{name: lab[name] for name in _OF_A_LAB if name in lab},
                       **{runs: list(map(short, lab.get(runs, ())))
                          for runs in ("tests", "other_tests")}}
-                     for lab in one.labs]}, one.folder))
+                     for lab in one.labs]}))
     return found
 
 

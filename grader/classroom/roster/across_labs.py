@@ -25,7 +25,7 @@ def lasting_ids(one: Graded) -> List[str]:
 
 
 def canvas_ids(one: Graded) -> List[str]:
-    ids = [*one.meta.get("numbers", ()),
+    ids = [*one.person.numbers,
            number_of(one) if platform_of(one) == CANVAS else ""]
     return [key for key in ids if key]
 
@@ -35,9 +35,9 @@ def id_columns(students: Sequence[Graded]) -> List[Tuple[str, Dict[int, str]]]:
     first; any other id is sorted by its form."""
     columns: Dict[str, Dict[int, str]] = {}
     for line, one in sorted(enumerate(students), key=lambda pair: (
-            not pair[1].meta.get("has_roster_id"),
-            -len(pair[1].meta.get("id_columns", ())))):
-        for heading, text in one.meta.get("id_columns", {}).items():
+            not pair[1].person.has_roster_id,
+            -len(pair[1].person.id_columns))):
+        for heading, text in one.person.id_columns.items():
             columns.setdefault(heading, {})[line] = text
     for line, one in enumerate(students):
         for text in lasting_ids(one):
@@ -71,7 +71,7 @@ def lab_id_columns(students: Sequence[Graded]
     columns = id_columns(students)
     numbers = {line: number_of(one) for line, one in enumerate(students)
                if platform_of(one) and number_of(one)}
-    if numbers and not any(one.meta.get("has_roster_id") for one in students):
+    if numbers and not any(one.person.has_roster_id for one in students):
         return [("id", numbers), *(one for one in columns
                                    if one[1] not in ({}, numbers))]
     return [("id", columns[0][1]), *columns[1:]]

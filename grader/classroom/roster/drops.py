@@ -43,12 +43,12 @@ def former(current: Sequence[Person], lists: Iterable[Sequence[Record]]
 
 def flag(rows: Sequence[Graded], left: Roster, current: Sequence[Roster]
          ) -> None:
-    """Sets meta["dropped"] in the rows of the people who left."""
+    """Marks the rows of the people who left."""
     if not left.people:
         return
     dropped = set(match(left, rows).people)
     for roster in current:
         dropped &= {one.student for one in match(roster, rows).strangers}
     for one in rows:
-        one.meta["dropped"] = one.student in dropped or \
-            "is_test_student" in one.meta
+        one.person.dropped = one.student in dropped or \
+            one.upload.is_test_student

@@ -30,7 +30,7 @@ def translator(results: pathlib.Path, uploads: Sequence[Graded],
     with contextlib.suppress(Trouble):  # Then no report had these lists alone.
         for row in enrollment.with_people(results, uploads, plain)[0]:
             with contextlib.suppress(Trouble, KeyError):
-                student = row.student if not row.meta.get("absent") else \
+                student = row.student if not row.upload.absent else \
                     directory.find_row(real_name(row), ids_of(row), "")
                 earlier[label(directory.row(student))] = label(row)
                 earlier[student] = row.student

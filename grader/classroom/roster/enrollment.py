@@ -12,7 +12,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import pathlib
-from typing import Any, Container, Dict, List, Sequence, Set, Tuple
+from typing import Container, Dict, List, Sequence, Set, Tuple
 
 from ..common.notice import Notice, notice
 from ..common.trouble import CONFLICT, Trouble
@@ -51,8 +51,8 @@ def _flag_test_students(rows: Sequence[Graded], numbers: Container[str]
         if platform_of(row) == CANVAS and (
                 number_of(row) in numbers
                 or bare_name(row) == "studenttest"
-                and not row.meta.get("names")):
-            row.meta.update(dropped=True, is_test_student=True)
+                and not row.person.names):
+            row.person.dropped = row.upload.is_test_student = True
 
 
 def kept(roster: Roster) -> Kept:
@@ -72,7 +72,7 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
                 kept: Sequence[Kept]) -> Tuple[List[Graded], List[Notice]]:
     """Everyone who submitted or is on a list, and warnings."""
     rosters = [one.roster for one in kept]
-    rows = [dataclasses.replace(one, meta=dict(one.meta)) for one in graded]
+    rows = [one.copy() for one in graded]
     warnings = _flag_shared_numbers(rows)
     for roster in reversed(rosters):
         rows = _with_members(results, rows, roster)
@@ -110,7 +110,7 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
     warnings += _mixed_up(rows, matched)
     _flag_test_students(rows, {number for each in kept
                                for number in each.test_students})
-    listed.update(row.student for row in rows if "is_test_student" in row.meta)
+    listed.update(row.student for row in rows if row.upload.is_test_student)
     # A table of times for Canvas needs only the work that Canvas flags.
     has_only_times = all(person.when or person.until
                          for roster in rosters for person in roster.people)
@@ -134,7 +134,7 @@ def _flag_shared_numbers(rows: Sequence[Graded]) -> List[Notice]:
     for sharers in holders.values():
         if len(sharers) > 1:
             for row in sharers:
-                row.meta["shared_number"] = number_of(row)
+                row.person.shared_number = number_of(row)
             warnings.append(notice(
                 "shared-number", "{} have the same student number, {}, and "
                 "each keeps a separate upload; correct the number on the "
@@ -159,11 +159,11 @@ def _mixed_up(rows: Sequence[Graded], matched:
                   if rows[at] is not one]
         if roster.kind != PLAIN or person.name in person.ids or all(
                 listed_as.get((roster.name, row.student))
-                == name_keys(person.name) and not row.meta.get("absent")
+                == name_keys(person.name) and not row.upload.absent
                 for row in others):
             continue
         # Without a platform, the directory's name may be a login.
-        known = [*sorted(one.meta.get("names", ())),
+        known = [*sorted(one.person.names),
                  *([bare_name(one)] if platform_of(one) else [])]
         other = [name for name in known
                  if not name_keys(name) & name_keys(person.name)
@@ -188,11 +188,11 @@ def _with_members(results: pathlib.Path, rows: List[Graded], roster: Roster
     for group in rows:
         for person in groups.get(group.student, ()):
             own = _new_row(results, person, roster, taken)
-            found.append(store.shared(group, own.student, {
-                name: own.meta[name] for name in ("name", "id", "platform")}))
-            found[-1].meta["team_names"] = [person.group]
-            found[-1].meta["group_paths"] = group.meta.get("paths") or \
-                [group.meta.get("submission", "")]
+            found.append(store.shared(group, own.student,
+                                      dataclasses.replace(own.person, ids=())))
+            found[-1].person.team_names = [person.group]
+            found[-1].person.group_paths = group.person.paths or \
+                [group.person.submission]
     return found
 
 
@@ -208,56 +208,63 @@ def _rank(roster: Roster) -> int:
 
 def _identify(one: Graded, person: Person, roster: Roster, is_first: bool
               ) -> None:
-    meta = one.meta
     if person.name not in (*person.ids, person.label):
-        if roster.kind == PLAIN or not meta.get("names"):
-            meta["name"] = person.name  # the instructor's spelling wins
-        meta["names"] = list({*meta.get("names", ()), person.name})
-    meta["ids"] = list(dict.fromkeys([*meta.get("ids", ()), *person.ids]))
-    known, own = meta.get("id_columns", {}), person.id_columns
+        if roster.kind == PLAIN or not one.person.names:
+            one.person.name = person.name  # the instructor's spelling wins
+        one.person.names = list({*one.person.names, person.name})
+    one.person.ids = list(dict.fromkeys([*one.person.ids, *person.ids]))
+    known, own = one.person.id_columns, person.id_columns
     if roster.kind != PLAIN:
-        meta["id_columns"] = {**known, **own}
+        one.person.id_columns = {**known, **own}
     elif is_first and own:
-        if not meta.get("has_roster_id"):
+        if not one.person.has_roster_id:
             known = {**known, **own}
-        meta.update(id_columns={**own, **known}, has_roster_id=True)
+        one.person.id_columns = {**own, **known}
+        one.person.has_roster_id = True
     else:  # Canvas's ids have a column of their own.
-        meta["id_columns"] = {**known, **{
+        one.person.id_columns = {**known, **{
             heading: text for heading, text in own.items()
             if heading not in known and text not in canvas_ids(one)}}
     if person.is_unassigned:
-        meta["unassigned"] = True
+        one.person.unassigned = True
     if person.is_excused:
-        meta["excused"] = roster.name
+        one.person.excused = roster.name
     if roster.kind == CANVAS and person.number != number_of(one):
-        meta["numbers"] = [person.number]
+        one.person.numbers = [person.number]
 
 
 def _take_times(one: Graded, person: Person, roster: Roster, deadline: str
                 ) -> None:
     """Trouble if lists disagree."""
-    meta = one.meta
     if person.status and person.when:
-        meta["moodle_status"] = person.status
-    if person.attempt_times and meta.get("version"):
-        meta["attempt_times"] = {**meta.get("attempt_times", {}),
-                                 **person.attempt_times}
+        one.upload.moodle_status = person.status
+    if person.attempt_times and one.upload.version:
+        one.upload.attempt_times = {**one.upload.attempt_times,
+                                    **person.attempt_times}
         earlier = {str(from_json(attempt).version)
-                   for attempt in meta["offered"]}
+                   for attempt in one.upload.offered}
         usual = "" if earlier >= set(person.attempt_times) else person.when
         person = dataclasses.replace(person, when=person.attempt_times.get(
-            str(meta["version"]), usual))
-    for name, what in (("when", "submission time"), ("until", "extension")):
-        time, source = getattr(person, name), meta.get(f"{name}_from")
-        if name == "until" and time and time == deadline:
-            meta.setdefault(name, time)
-        elif time:
-            if source and time[:16] != meta[name][:16]:  # to the minute
-                raise Trouble(
-                    f"{label(one)}: the {what} is {meta[name]} in {source} "
-                    f"but {time} in {roster.name}; {CONFLICT}")
-            meta.update({name: time, f"{name}_from": roster.name,
-                         f"{name}_kind": roster.kind})
+            str(one.upload.version), usual))
+    upload, own = one.upload, one.person
+    if person.when:
+        _check_time(one, "submission time", upload.when, upload.when_from,
+                    person.when, roster)
+        upload.when, upload.when_from = person.when, roster.name
+        upload.when_kind = roster.kind
+    if person.until == deadline:
+        own.until = own.until or person.until
+    elif person.until:
+        _check_time(one, "extension", own.until, own.until_from, person.until,
+                    roster)
+        own.until, own.until_from = person.until, roster.name
+
+
+def _check_time(one: Graded, what: str, known: str, source: str, time: str,
+                roster: Roster) -> None:
+    if source and time[:16] != known[:16]:  # to the minute
+        raise Trouble(f"{label(one)}: the {what} is {known} in {source} but "
+                      f"{time} in {roster.name}; {CONFLICT}")
 
 
 def _new_row(results: pathlib.Path, person: Person, roster: Roster,
@@ -270,11 +277,8 @@ def _new_row(results: pathlib.Path, person: Person, roster: Roster,
         count += 1
         name = f"{base}-{count}"
     taken.add(name.lower())
-    meta: Dict[str, Any] = {
-        "student": name, "name": person.name, "ids": person.ids,
-        "id": person.number,
+    return Graded.of(name, results / store.STUDENTS / name, {
+        "name": person.name, "ids": person.ids, "id": person.number,
         "platform": roster.kind if roster.kind != PLAIN else "",
-        "sha256": "", "findings": [], "absent": True, "refused": ABSENT,
-        "trouble": "", "submission": ""}
-    return Graded(name, results / store.STUDENTS / name, meta,
-                  {"labs": [], "score": 0, "max_score": 0})
+        "absent": True, "refused": ABSENT
+    }, {"labs": [], "score": 0, "max_score": 0})

@@ -35,7 +35,7 @@ class _Student(NamedTuple):
 
 def _students_of(name: str, facts: Facts) -> Iterator[_Student]:
     """The submitter and the partners that a meta.json names."""
-    platform = platform_of(store.Graded(name, pathlib.Path(), dict(facts)))
+    platform = platform_of(store.Graded.of(name, pathlib.Path(), dict(facts)))
     for student, own in ((name, facts), *facts.get("partner_ids", {}).items()):
         number = str(own.get("id") or "")
         keys = [("email", text.lower()) for text in own.get("ids", ())

@@ -170,8 +170,8 @@ class Numbered(Class):
         records = {"b": [graded]}
         for name, day in ("b_2.c", 7), ("b_3.c", 8), ("b_3.c", 9):
             meta = dict(upload="", submission=name, version=2, serial=0)
-            history.note_ungraded(records, Graded("b", pathlib.Path(), meta),
-                                  f"2026-10-0{day}")
+            history.note_ungraded(records, Graded.of("b", pathlib.Path(),
+                                                     meta), f"2026-10-0{day}")
         self.assertEqual(
             [(record.submission, *record.times) for record in records["b"]],
             [("b_3.c", "2026-10-09"), ("b_2.c", "2026-10-07"),

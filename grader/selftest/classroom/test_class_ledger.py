@@ -247,7 +247,7 @@ class Posting(Course):
         for more in "", "--scale --missing 5", "--scale --column Lab_2":
             self.assertIn("withheld", self.do(f"{POST} {more}", 1))
             self.assertEqual(self.uploads(), [])
-        self.review(f"{POST} --scale --missing 5 --accept")  # Lab 1 again
+        self.do(f"{POST} --scale --missing 5 --accept", 1)  # Lab 1 again
         self.assertEqual(self.cells(), ["90", "60", "5"])
         path = pathlib.Path("rpc-results/reported.json")  # as in kit 1.6
         store.write_json(path, {**store.read_json(path), "postings": {}})

@@ -356,7 +356,7 @@ class CourseFile(Class):
     def test_points_that_changed_since_grading_are_a_warning(self) -> None:
         self.course()
         options = Options(labs=("rpc",), course=syllabus.digest(
-            course_file.find(ROOT), ["rpc"])).told()
+            course_file.find(ROOT), ["rpc"])).recorded().text()
         self.submit("alderada", 1, 8, options=options)
         self.submit("birchbob", 2, 4, options=options)
         self.course("extensions = Bob Birch: 2026-10-02")

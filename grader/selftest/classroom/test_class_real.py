@@ -66,7 +66,7 @@ class Real(unittest.TestCase):
         self.assertEqual(passed, {"rpc/warmup_all"}, text)
         del shares["rosa"]
         self.assertEqual(set(shares.values()), {0.0}, text)
-        self.assertEqual(len(found["mallory-archive"].meta["findings"]), 4)
+        self.assertEqual(len(found["mallory-archive"].grading.findings), 4)
         self.assertFalse((self.folder / "escaped.txt").exists())
         self.assertIn("1 of them with identical", text)
 

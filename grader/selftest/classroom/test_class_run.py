@@ -86,7 +86,7 @@ class Class(unittest.TestCase):
         """Everything that a grade says, without what is never the same."""
         found = {}
         for one in store.read_all(out or self.out):
-            meta = {name: value for name, value in one.meta.items()
+            meta = {name: value for name, value in store.read_json(one.folder / store.META).items()
                     if name not in PASSING}
             result = {**one.result, "submission": ""}  # the folder's own
             found[one.student] = (meta, result)
@@ -337,11 +337,11 @@ class Troubles(Class):
         self.assertIn("eve: 1/2", text)
         found = store.read(self.out / "students" / "bob")
         self.assertEqual((found.score, found.max_score), (2, 2))
-        self.assertEqual(found.meta["tried_twice"], ["rpc/f1"])
-        self.assertEqual(found.meta["look"], [])
+        self.assertEqual(found.grading.tried_twice, ["rpc/f1"])
+        self.assertEqual(found.grading.provisional, {})
         found = store.read(self.out / "students" / "eve")
         self.assertEqual((found.score, found.max_score), (1, 2))
-        look, = found.meta["look"]
+        look, = found.grading.provisional.values()
         self.assertIn("rpc/f1 needs review", look)
         marks = {line.split(",")[0]: line for line in
                  (self.out / "marks.csv").read_text().splitlines()}

@@ -137,8 +137,8 @@ class NewWork(unittest.TestCase):
         reason = ("The passed tests of lab/2 give their 4 points only after "
                   "your code passes lab/a or lab/b")
         for report in (" ".join(summary.remarks(grade)), common.opening(view),
-                       lost.text(store.Graded("ada", pathlib.Path(), {},
-                                              grade.as_json()))):
+                       lost.text(store.Graded.of("ada", pathlib.Path(), {},
+                                                 grade.as_json()))):
             self.assertIn(reason, report)
         passed = common.tests_of(view)[2]
         self.assertFalse(common.is_good(passed))
@@ -216,7 +216,7 @@ class Properties(unittest.TestCase):
                                        worth,
                                        tests=(name, ))
             (after, ) = overrides.priced(
-                [store.Graded("ada", pathlib.Path(), {}, grade_of(tests))],
+                [store.Graded.of("ada", pathlib.Path(), {}, grade_of(tests))],
                 [entry])
             self.assertEqual(_scores(after.result), _scores(grade_of([
                 dataclasses.replace(one, max_score=worth) if one.name == name

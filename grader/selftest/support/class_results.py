@@ -16,9 +16,9 @@ from unittest import mock
 
 from classroom import cli
 from classroom.intake.gradescope_yaml import NEEDS_PYYAML
-from classroom.marks import deadlines, marks
+from classroom.marks import deadlines
 from classroom.reports import closing, standing
-from classroom.results import meta_keys, store
+from classroom.results import store
 
 
 def one_test(name, score, most, status=None, **more):
@@ -58,15 +58,9 @@ class Results(unittest.TestCase):
         self.folder = pathlib.Path(self._folder.name)
         self.now = datetime.datetime(2028, 1, 1, tzinfo=datetime.timezone.utc)
         for patch in (mock.patch.dict(os.environ, CONCLAVE_COURSE=""),
-                      mock.patch.object(deadlines, "now", lambda: self.now),
-                      mock.patch.object(marks, "mark_all", self._mark_all)):
+                      mock.patch.object(deadlines, "now", lambda: self.now)):
             patch.start()
             self.addCleanup(patch.stop)
-
-    def _mark_all(self, rows, *policy, mark_all=marks.mark_all):
-        for row in rows:
-            self.assertEqual(set(row.meta) - set(meta_keys.KEYS), set(), "keys missing in meta_keys.py")
-        return mark_all(rows, *policy)
 
     def tearDown(self):
         self._folder.cleanup()
@@ -121,11 +115,12 @@ class Results(unittest.TestCase):
 
     def reviewed(self, *words):
         """Runs a command, and again with the codes of its warnings. Returns
-        the first output."""
+        both outputs."""
         said = self.command(*words)
         codes = re.findall(r"--reviewed (\w{6})\)", said)
         if codes:
-            self.command(*words, *(f"--reviewed={code}" for code in codes))
+            said += self.command(*words,
+                                 *(f"--reviewed={code}" for code in codes))
         return said
 
     def report_reviewed(self, *words):

@@ -56,7 +56,7 @@ class InstantClass(Results):
             shutil.rmtree(students / entry.student, True)
             self.put(facts.pop("student"), labs, students, **facts,
                      score=labs[0]["score"], sha256=work, work=work,
-                     content=work, options=chosen.told(), kit=bench.version,
-                     grader=bench.kit)
+                     content=work, options=chosen.recorded().text(),
+                     kit=bench.version, grader=bench.kit)
             (students / entry.student / "submission/a.c").write_bytes(text)
         return []

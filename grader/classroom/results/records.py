@@ -1,0 +1,177 @@
+"""The records that describe a student: see store.Graded.
+
+Grading stores the first three in meta.json, as one object whose keys are their
+fields. A report adds what the input files say, and derives the Standing.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+from dataclasses import dataclass, field
+from typing import (Any, Dict, Mapping, NamedTuple, Optional, Sequence, Type,
+                    TypeVar)
+
+from ..common.notice import Reason
+
+UNTOUCHED = "untouched"  # the kind of note about a lab with only starter code
+_Record = TypeVar("_Record", "Person", "Upload", "Grading")
+
+
+class Note(NamedTuple):
+    """About a submission's files."""
+
+    kind: str
+    text: str
+    costs_points: bool
+
+
+class RunOptions(NamedTuple):
+    """The options that can change a grade. Files are short digests."""
+
+    labs: Sequence[str] = ()  # none: all
+    world: str = "both"
+    only: Sequence[str] = ()
+    seeds: Optional[int] = None
+    seed: Optional[int] = None
+    secret: str = ""
+    own_secret: str = ""      # that of the results directory
+    published: str = ""       # seeds
+    hidden: str = ""          # tests
+    course: str = ""          # syllabus.digest()
+    kit: str = ""             # if the tests were another kit's
+
+    def seeding(self) -> object:
+        """Runs in which this is equal have the same seeds."""
+        return self.seed, self.secret or self.own_secret, self.published
+
+    def text(self, has_digests: bool = True) -> str:
+        parts = [" ".join(self.labs) or "all labs", f"world {self.world}"]
+        if self.only:
+            parts.append("only " + " ".join(self.only))
+        if self.seeds is not None:
+            parts.append(f"{self.seeds} seeds")
+        if self.seed is not None:
+            parts.append(f"from seed {self.seed}")
+        for name, digest in (
+                ("secret", self.secret), ("own secret", self.own_secret),
+                ("published seeds", self.published),
+                ("hidden tests", self.hidden), ("course file", self.course)):
+            if digest:
+                parts.append(f"{name} {digest}" if has_digests else name)
+        return ", ".join(parts + ([f"kit {self.kit}"] if self.kit else []))
+
+
+@dataclass
+class Person:
+    """A partner never gets these from the member who uploaded."""
+
+    name: str = ""
+    names: Sequence[str] = ()    # every spelling in the rosters
+    labels: Sequence[str] = ()   # the names in the downloads
+    id: str = ""
+    ids: Sequence[str] = ()
+    numbers: Sequence[str] = ()  # Canvas's, if the upload has another
+    shared_number: str = ""      # one that another student has typed too
+    id_columns: Mapping[str, str] = field(default_factory=dict)  # by heading
+    has_roster_id: bool = False
+    platform: Optional[str] = None  # see identity.platform_of()
+    submission: str = ""         # the name of the own upload
+    paths: Sequence[str] = ()    # and its files
+    group_paths: Sequence[str] = ()  # of the upload of a Moodle group
+    partners: Sequence[str] = ()     # whom the download names
+    partner_ids: Mapping[str, Any] = field(default_factory=dict)
+    team_names: Sequence[str] = ()   # in a table of teams, or on the platform
+    until: str = ""              # the end of an extension
+    until_from: str = ""         # the roster that has it
+    excused: str = ""            # the gradebook that says so
+    unassigned: bool = False     # in Canvas
+    dropped: bool = False
+
+
+@dataclass
+class Upload:
+    """What the download says, and what rosters add to it."""
+
+    digest: Optional[str] = None   # of the files; stored as "upload"
+    request: Optional[str] = None  # the same, with the kit and the options
+    when: str = ""
+    when_from: str = ""            # the roster that has the time
+    when_kind: str = ""            # and that roster's platform
+    handed_in: str = ""            # the newest file's time
+    late: bool = False             # the platform's flag
+    moodle_status: str = ""
+    # See intake/attempt.py for these.
+    version: int = 0
+    serial: int = 0
+    attempt: Any = None                 # that was graded, if not the last
+    offered: Sequence[Any] = ()         # the other attempts
+    has_history: Optional[bool] = None  # whether those are all
+    attempt_times: Mapping[str, str] = field(default_factory=dict)
+    clone: Mapping[str, Any] = field(default_factory=dict)  # platforms.py
+    is_given: bool = False         # by the staff; see given.py
+    absent: bool = False           # Only a roster or a team has the student.
+    is_test_student: bool = False  # Canvas's
+
+
+@dataclass
+class Grading:
+    """How the files were graded."""
+
+    sha256: str = ""               # of all files
+    content: Optional[str] = None  # a digest of the code and the graded texts
+    earlier_contents: Mapping[str, str] = field(default_factory=dict)
+    key: str = ""     # a digest of all files, the tools and the options
+    work: str = ""    # the same with only the graded labs
+    inputs: str = ""  # a digest of all that grading read
+    kit: str = ""
+    grader: str = ""
+    sandbox: str = ""
+    run: RunOptions = RunOptions()
+    options: str = ""  # run.text(), as the kit that graded worded it
+    top: str = ""      # the directory with the labs
+    graded_at: str = ""
+    cpu_seconds: float = 0.0
+    score: float = 0.0
+    step: Optional[str] = None     # only with --steps
+    refused: str = ""              # why the upload is unusable
+    trouble: str = ""              # why it has no result
+    findings: Sequence[str] = ()
+    notes: Sequence[str] = ()
+    file_notes: Sequence[Note] = ()  # those of both lists that matter here
+    # The sentence about each provisional test, by its name.
+    provisional: Mapping[str, str] = field(default_factory=dict)
+    tried_twice: Sequence[str] = ()
+
+
+@dataclass
+class Standing:
+    """What a report derives from the whole class. It is never stored."""
+
+    pending: Optional[Reason] = None  # why the row has no usable result
+    is_gone: bool = False             # from the last download
+    team: str = ""         # its first member, if it has no upload
+    shared_by: str = ""    # the member whose upload counts, if it is another
+    with_name: str = ""    # that member's name
+    with_platform: Optional[str] = None
+    has_upload: bool = False  # besides that member's
+    has_listed_team: bool = False
+    is_platforms_team: bool = False
+    team_reason: str = ""  # why that upload counts
+    reason: str = ""       # why this attempt counts
+    selected: str = ""     # the attempt that an override selects
+    counted_time: Optional[str] = None  # if there were several attempts
+    needs_time: bool = False
+    written_work: Sequence[pathlib.Path] = ()
+
+
+def from_json(kind: Type[_Record], data: Mapping[str, Any]) -> _Record:
+    return kind(**{name: data[name] for name in kind.__dataclass_fields__
+                   if data.get(name) is not None})
+
+
+def identity(person: Person) -> Dict[str, Any]:
+    """For grade.json. The names from rosters have no fixed order."""
+    return {name: value for name, value in dataclasses.asdict(person).items()
+            if name != "names" and (
+                value or name in ("name", "id", "platform") and value == "")}
