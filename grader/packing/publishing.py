@@ -40,8 +40,8 @@ def _last_deadline(plan: CourseFile, section: Assignment
         grades = standing.read(results, Inputs(results, plan).read())
         late = grades.policy.late or late
         deadlines += [late.due, *late.extensions.values(), *(
-            times.from_iso(one.meta["until"]) for one in grades.rows
-            if one.meta.get("until"))]
+            times.from_iso(one.person.until) for one in grades.rows
+            if one.person.until)]
     deadlines += [late.due + days * lateness.DAY
                   for days in late.extra_days.values()]
     last = max(times.latest(one, late.zone) for one in deadlines)

@@ -81,11 +81,11 @@ def note_ungraded(history: History, upload: Graded, when: str) -> None:
     """Keeps the time of a numbered upload in whose place an earlier attempt
     was graded. A later download may have its files without the time."""
     records = history.setdefault(upload.student, [])
-    records[:] = [Record(
-        "", upload.upload.digest or "", upload.person.submission, False,
-        [when], version=upload.upload.version, serial=upload.upload.serial),
-                  *(old for old in records if old.work
-                    or old.submission != upload.person.submission)]
+    sent, name = upload.upload, upload.person.submission
+    records[:] = [
+        Record("", sent.digest or "", name, False, [when],
+               version=sent.version, serial=sent.serial),
+        *(old for old in records if old.work or old.submission != name)]
 
 
 def files_of(results: pathlib.Path, student: str, work: str) -> pathlib.Path:

@@ -86,7 +86,7 @@ class RunningSum(Results):
                     "total_stays": True, "reason": "Wrong"}
         for more in [], [repriced]:
             self.write("overrides.json", overrides + more)
-            self.report(*self.post)
+            self.report_reviewed(*self.post)
             self.report()  # A later report remembers the scale.
             for name, row in self.table("canvas.csv", "Student").items():
                 if name in names:

@@ -124,7 +124,7 @@ class Checks:
                 test.assertEqual(shown["score"], grade[0])
             if grade != PENDING:
                 test.assertIn(text, self.feedback(name))
-            term_tables.check(self, name, student, folder, is_number)
+            term_tables.check(self, name, student, folder, is_number, page)
             self.counts["first times"] += "first submitted" in text
             self.counts["too late for a team"] += "one is too late" in page
 

@@ -51,7 +51,7 @@ def _line(file, who, row):
     return f"{who},{cells[0]},10.0,{status},{cells[0]}"
 
 
-def check(term, name, student, folder, has_grade):
+def check(term, name, student, folder, has_grade, page):
     """The student reads exactly the comments that the model allows, and gets
     a partner's points silently only in a column that is declared."""
     facts, test = term.facts, term.test
@@ -61,7 +61,6 @@ def check(term, name, student, folder, has_grade):
     found = set(re.findall(r"NOTE (\S+) ([a-z]+)", readable))
     wanted = model.comments_of(facts, lab, student)
     test.assertEqual(found, wanted if has_grade else found & wanted)
-    page = (folder.parents[1] / "index.html").read_text()
     for column in model.columns_of(lab):
         _, whose = model.points_of(facts, lab, student, column)
         is_shared = whose not in (None, student)
