@@ -125,14 +125,32 @@ static const struct step *first_misfit(const struct blame *blame,
     return misfit;
 }
 
-/* The first place in the order that is after the blamed operations, and at which
- * the wrong one can take effect. */
+/* Whether a read has seen a value that this operation sets. */
+static bool has_seen(const struct lin_op *read, const struct lin_op *write)
+{
+    for (uint32_t a = 0; a < read->step_count; a++) {
+        for (uint32_t b = 0; b < write->step_count; b++) {
+            const struct step *got = &read->steps[a];
+            const struct step *put = &write->steps[b];
+
+            if ((got->kind == STEP_GET || got->kind == STEP_GETM) &&
+                put->kind == STEP_SET && got->key == put->key &&
+                got->seen_value == put->value)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The first place in the order that is after the blamed and the seen writes,
+ * and at which the wrong one can take effect. */
 static uint32_t first_place(const struct blame *blame)
 {
     const struct cut *cut = &blame->cut;
     uint32_t place = cut->order_count;
 
     while (place > 0 && !*blamed(blame, cut->order[place - 1].op) &&
+           !has_seen(blame->wrong, cut->order[place - 1].op) &&
            cut->order[place - 1].return_us >= blame->wrong->call_us)
         place--;
     return place;
@@ -237,22 +255,6 @@ static uint32_t blame_source(struct blame *blame, const struct lin_op *op,
             return blame_writer(blame, key, step->seen_value, end);
     }
     return NOWHERE;
-}
-
-/* Whether a read has seen a value that this operation sets. */
-static bool has_seen(const struct lin_op *read, const struct lin_op *write)
-{
-    for (uint32_t a = 0; a < read->step_count; a++) {
-        for (uint32_t b = 0; b < write->step_count; b++) {
-            const struct step *got = &read->steps[a];
-            const struct step *put = &write->steps[b];
-
-            if (got->kind == STEP_GET && put->kind == STEP_SET &&
-                got->key == put->key && got->seen_value == put->value)
-                return true;
-        }
-    }
-    return false;
 }
 
 /* A read of several keys may have seen a part of a write of several. */

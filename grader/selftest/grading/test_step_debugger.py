@@ -506,7 +506,7 @@ class Page(InBrowser):
         before = self.cursor()
         self.browser.run("window.isOld = true; location.reload()")
         self.browser.until("!window.isOld && document.documentElement"
-                           ".dataset.ready")
+                           "?.dataset.ready")
         self.assertEqual(self.cursor(), before)
 
     def test_all_is_offered_and_the_search_finds_an_arrow_by_its_label(self):
