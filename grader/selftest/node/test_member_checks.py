@@ -46,7 +46,8 @@ class Newcomers(unittest.TestCase):
     @only_in_full_run
     def test_programs_of_the_previous_kit(self):
         self.check_programs(previous_node("kv"), previous_node("membership"),
-                            "^-ERR node 4 .* has fixed voters")
+                            "^-ERR node 4 .* has fixed voters",
+                            SETTINGS + "pre_vote 1\n")
 
     def test_a_nearly_full_disk(self):
         store = OperatedStore(self, real_node("membership"),
