@@ -1,6 +1,5 @@
 """The scoring rule, and its properties on seeded random results."""
 
-import copy
 import dataclasses
 import json
 import pathlib
@@ -10,6 +9,7 @@ import unittest
 from unittest import mock
 
 from adapters import common, shown
+from classroom.common.trouble import Trouble
 from classroom.grading import retries
 from classroom.grading.cache import Options
 from classroom.marks import overrides
@@ -100,17 +100,14 @@ class Rule(unittest.TestCase):
                           for one in lab.counted.tests],
                          [(OWN, "crashed"), (REFERENCE, "passed")])
 
-    def test_older_kits_charge_only_a_failure_inside_own_stages(self):
+    def test_only_a_test_that_enters_own_stages_checks_the_own_labs(self):
         def run(trial):
             with own_stages():
                 return result("a", 1)
 
-        for is_new in True, False:
-            trial = mock.Mock(**{"spec.kit": "1.4" if is_new else "1.3",
-                                 "spec.own_labs": False,
-                                 "spec.lacks_own_run": ""})
-            with mock.patch.object(workers, "_run", run):
-                self.assertEqual(workers.run(trial).own, is_new)
+        trial = mock.Mock(**{"spec.own_labs": False, "spec.lacks_own_run": ""})
+        with mock.patch.object(workers, "_run", run):
+            self.assertTrue(workers.run(trial).own)
         with mock.patch.object(workers, "_run", lambda _: result("a", 1)):
             self.assertFalse(workers.run(trial).own)
 
@@ -263,19 +260,8 @@ class Rerun(unittest.TestCase):
                 ])
             self.assertEqual(after["score"], 5)
 
-    def test_a_result_of_kit_1_3_keeps_its_points_and_its_seeds(self):
-        tests = [result("a", 4, "failed"), result("b", 6, "held")]
+    def test_an_official_result_of_another_kit_is_not_rerun(self):
+        tests = [result("a", 4, "failed")]
         grade = {**grade_of(tests), "kit": "1.3+0123456789", "official": True}
-        (lab,) = grade["labs"]
-        for one in lab["tests"]:
-            del one["own"]
-        lab["tests"][1].update(status="passed", score=6)
-        grade["score"] = lab["score"] = 6
-
-        def grader(options):
-            self.assertEqual(options.kit, "1.3")
-            return [one for one in tests if one.name in options.only]
-
-        for name in "lab/a", "lab/b":
-            self.assertEqual(
-                self.rerun(copy.deepcopy(grade), name, grader)["score"], 6)
+        with self.assertRaisesRegex(Trouble, "in a checkout of that kit"):
+            self.rerun(grade, "lab/a", lambda _: tests)
