@@ -170,8 +170,7 @@ class Cluster(Launcher):
                     told = info(port)
                 except OSError:
                     continue    # it is down
-                role = told.get("raft_role", told["role"])  # kits before 1.3
-                if role == "leader" and int(told["applied"]) > 0 \
+                if told["raft_role"] == "leader" and int(told["applied"]) > 0 \
                         and told["applied"] == told["commit"]:
                     return node
             time.sleep(0.01)
