@@ -111,6 +111,16 @@ class Inputs(Results):
         self.report("--withdraw", "r.csv", status=0)
         self.assertEqual(self.grades(), [7, 8])
 
+    def test_of_two_stored_tables_of_points_the_later_one_counts(self):
+        self.write("manual.json", [
+            {"name": "Q", "most": 9, "source": source, "rows": [
+                {"line": 2, "name": name, "ids": [], "points": points,
+                 "comment": ""} for name in names]}
+            for source, names, points in (("q.csv", ["ann", "bob"], 1),
+                                          ("again.csv", ["ann"], 3))])
+        self.report(status=0)
+        self.assertEqual(self.grades(), [8, 6])
+
     def test_an_older_kits_lists_are_converted_once_with_their_times(self):
         self.write("late.json", LATE)
         self.write("people.json", {

@@ -69,6 +69,12 @@ class Sections(WithCourseFile):
             self.assertEqual(tests["echo"], ("A", 7))
             self.check_points(points, tests)
 
+    def test_a_test_that_is_dropped_is_not_taken_for_a_retired_one(self):
+        section = "[lab rpc]\ndrop = calls_itself\n"
+        self.assertNotIn("calls_itself", self.graded(section)["rpc"])
+        with self.assertRaisesRegex(Exception, "calls_itself' matches no"):
+            self.graded(section + "points = calls_itself: 3\n")
+
 
 class KitKey(WithCourseFile):
     def run_command(self, main, *args):
