@@ -24,7 +24,7 @@ STATES = {
     "unstarted-secret": (False, False, False, False),
 }
 BOTH = OWN, ON_REFERENCE
-# The earlier labs a and b, and kit 1.14's stacks, note and reason to omit OWN.
+# The earlier labs a and b, and the expected stacks, note and reason to omit OWN.
 CHOICES = (
     ("own own", BOTH, "", ""),
     ("own copied", BOTH, "", ""),
