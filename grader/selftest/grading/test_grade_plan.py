@@ -24,7 +24,7 @@ STATES = {
     "unstarted-secret": (False, False, False, False),
 }
 BOTH = OWN, ON_REFERENCE
-# The earlier labs a and b, and the expected stacks, note and reason to omit OWN.
+# The earlier labs a and b, then the stacks, note and reason to omit OWN.
 CHOICES = (
     ("own own", BOTH, "", ""),
     ("own copied", BOTH, "", ""),
