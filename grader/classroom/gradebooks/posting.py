@@ -187,8 +187,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
         most if is_scaled else None,
         request.missing if absent else None)
     filled.cells = {student: person.row.value(column)
-                    for student, person in found.people.items()
-                    if student not in told.doubted}
+                    for student, person in found.people.items()}
     if cells.updated:
         filled.notes.append("updated grades that were posted earlier: "
                             + "; ".join(cells.updated))

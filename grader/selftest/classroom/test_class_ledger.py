@@ -251,8 +251,7 @@ class Posting(Course):
         self.assertEqual(self.cells(), ["90", "60", "5"])
         path = pathlib.Path("rpc-results/reported.json")  # as in kit 1.6
         store.write_json(path, {**store.read_json(path), "postings": {}})
-        code, = re.findall(r" --reviewed \w+", self.do(POST, 1))  # the maximum
-        self.assertIn("had 90 and would get 9", self.do(POST + code, 1))
+        self.assertIn("had 90 and would get 9", self.do(POST, 1))
         self.do(f"{POST} --scale")
 
     def test_a_new_missing_grade_is_compared_with_the_accepted_one(self):
