@@ -4,6 +4,7 @@
 # build/ is the kit's own. Another directory may hold the user's files too, so an
 # entry is deleted only if the kit uses its name, and if it is not in the list of
 # what was there before the first build (settings.mk and launch.py write that).
+# Rarer outputs with common names, such as patches/, are left to the user.
 
 [ "$1" != build ] || exec rm -rf build
 [ -d "$1" ] || exit 0
@@ -13,16 +14,14 @@ if [ -f "$before" ]; then
     for path in "$1"/*; do
         name=${path##*/}
         case $name in
+        demo | demo-*) [ -f "$path/demo.json" ] || continue ;;
         release | debug | asan | x86_64 | aarch64 | clang | needs | needs-libuv | \
             tried-libuv | cache | cluster.conf | submission.tar.gz | \
-            demo | demo-* | playground | tours | learn | debugged-test | \
-            last-failures | passed | timelines | untrusted-archives | \
-            handout | sample | mutants | steps | patches | manual | example | \
-            demands.md | soak.txt | kit-* | compared-kits-* | lab-packages | \
-            mypy | javascript | test-costs.json | tests-*.lock)
-            grep -qxF -e "$name" "$before" || rm -rf -- "$path" "$1/.$name.lock" || exit
-            ;;
+            playground | tours | learn | debugged-test | last-failures | \
+            passed | timelines | untrusted-archives | handout | mutants) ;;
+        *) continue ;;
         esac
+        grep -qxF -e "$name" "$before" || rm -rf -- "$path" "$1/.$name.lock" || exit
     done
     rm -f -- "$before"
 fi

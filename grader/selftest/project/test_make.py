@@ -70,9 +70,11 @@ class Make(unittest.TestCase):
         add("thesis", "debug")
         make("clean")
         make(f"{build}/needs")
-        add("release", "notes")
+        later = "notes", "demo-slides", "kit-1.0", "patches"
+        add("release", "demo-rpc", *later)
+        (build / "demo-rpc/demo.json").touch()
         make("clean")
-        self.assertCountEqual(os.listdir(build), ["thesis", "debug", "notes"])
+        self.assertCountEqual(os.listdir(build), ["thesis", "debug", *later])
         shutil.rmtree(build)
         make(f"{build}/needs")
         add("release")
