@@ -31,6 +31,7 @@ import threading
 import time
 from typing import IO, Callable, Iterator, Optional, TypeVar, Union
 
+from basics import denied
 from basics.sources import text_or_empty
 
 from . import cpus
@@ -274,6 +275,9 @@ def cause_of(error: BaseException) -> str:
         return _CURES[errno.ENOMEM]
     if not isinstance(error, OSError):
         return ""
+    if isinstance(error, PermissionError) and \
+            pathlib.Path(os.path.abspath(str(error.filename))).is_relative_to(ROOT / "solution"):
+        return denied.unreadable(error.filename)  # Packing has closed it.
     left = room() if error.errno == errno.EAGAIN else None
     if left is not None and left < TASKS_OF_A_TEST:
         return no_room(left)

@@ -14,6 +14,7 @@ import unittest
 from unittest import mock
 
 from basics import denied, existing_access, git, privacy, staff_accounts
+from conclave.common import surroundings
 from conclave.course.course_file import CourseFile
 from packing import __main__ as packing
 from packing import archive
@@ -74,6 +75,12 @@ class Modes(InOpenDirectory):
         with mock.patch.object(denied, "unreadable", return_value="why"):
             self.assertEqual(packing._privacy_advice(plan)[-1], "note: why")
 
+    def test_a_reader_of_closed_solutions_is_told_the_key(self):
+        with mock.patch.object(denied, "unreadable", return_value="ask"):
+            for name, cause in ("solution/1-rpc", "ask"), ("build/needs", ""):
+                error = PermissionError(13, "denied", str(ROOT / name))
+                self.assertEqual(surroundings.cause_of(error), cause)
+
     def test_packing_closes_the_solutions_and_the_secret(self):
         kit, secret = self.top / "course/kit", self.top / "my secret"
         archive.replace(kit / "solution/rpc.c", b"")
@@ -87,6 +94,8 @@ class Modes(InOpenDirectory):
                 contextlib.redirect_stderr(io.StringIO()) as notes:
             advice, = packing._privacy_advice(CourseFile(secret=secret))
             self.assertRegex(advice, "create it: make secret$")
+            self.assertEqual(packing.main(["secret", "--secret", str(kit)]), 2)
+            self.assertNotIn("closed", notes.getvalue())
             self.assertEqual(
                 packing.main(["secret", "--secret", str(secret)]), 0)
             self.assertEqual(
