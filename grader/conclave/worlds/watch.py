@@ -25,6 +25,7 @@ DISK_BYTES = 1024 * MB    # in its folder
 DISK_FILES = 10_000       # in it
 _WITH_SANITIZER = 8       # a sanitizer takes so many times the memory
 _LOOK_S = 0.05
+_IDLE_LOOK_S = 0.2        # outside a test, where nodes may run for days
 _LOOKS_A_DISK = 10        # looks at memory for one at the disk
 
 
@@ -33,9 +34,18 @@ def memory_limit(sanitized: bool) -> int:
     return MEMORY_BYTES * (_WITH_SANITIZER if wrapped else 1)
 
 
-def stop_if_above(node: "RealNode", memory_bytes: int) -> None:
+def _stop_if_above(node: "RealNode", memory_bytes: int) -> None:
     if reaper.resident_bytes(node.process.inner_pid()) > memory_bytes:
         node.process.stop_over(f"asked for more than {memory_bytes // MB} MB of memory")
+
+
+async def limit_memory(nodes: "Mapping[int, RealNode]", memory_bytes: int) -> None:
+    """For nodes outside a test. Runs until it is cancelled."""
+    while True:
+        await asyncio.sleep(_IDLE_LOOK_S)
+        for node in nodes.values():
+            if node.alive:
+                _stop_if_above(node, memory_bytes)
 
 
 class Watch:
@@ -99,7 +109,7 @@ class Watch:
         set_pace(1.0 - longest_s / passed_s)
 
     def _look(self, node: "RealNode", at_disk: bool) -> None:
-        stop_if_above(node, self._memory)
+        _stop_if_above(node, self._memory)
         if not at_disk:
             return
         files, used = node.disk_use()

@@ -95,6 +95,18 @@ class Command(unittest.TestCase):
         self.assertIn("wide seems to be UTF-16", error)
         self.assertNotIn("exceeds RPC_MAX_BODY_BYTES", error)
 
+    def test_a_node_is_stopped_at_its_memory_limit(self):
+        emit = 'emit_words(text, bytes_text("1"), pairs);'
+        leak = """extern void *malloc(size_t);
+            volatile char *bytes = malloc(520 << 20);
+            for (int at = 0; at < 520 << 20; at += 4096)
+                bytes[at] = 1;
+            await_sleep(30000);"""
+        self.work.solve("16-mapreduce", "12",
+                        lambda text: text.replace(emit, emit + leak))
+        _, error = self.make("FILES=my notes.txt", "NODES=1", status=2)
+        self.assertIn("asked for more than 512 MB", error)
+
     def report(self, name, old, new):
         self.work.solve("16-mapreduce", "12",
                         lambda text: text.replace(old, new))

@@ -3,6 +3,7 @@ directly."""
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import os
 import pathlib
@@ -15,6 +16,7 @@ from conclave import Failure, Patience, RespError, Table
 from conclave.common import ports
 from conclave.common.resp import Word
 from conclave.language.client import Client
+from conclave.worlds import watch
 from conclave.worlds.real_node import RealNode
 
 from ._chart import DOWN, Outage, chart
@@ -26,6 +28,7 @@ IDLE_LIMIT_S = 60
 _KEEPALIVE_MS = 3_600_000
 _POLL_MS = 50
 _MAP_MS_WITH_KILL = 100
+_MEMORY_PER_INPUT_BYTE = 64  # Counting words of one letter takes about 16.
 
 
 class Processes:
@@ -35,6 +38,7 @@ class Processes:
         self._program, self._directory = program, directory
         self._ids = list(range(COORDINATOR, COORDINATOR + count))
         self._workers = self._ids[1:] or self._ids
+        self._is_sanitized = os.environ.get("FLAVOUR") == "asan"
         self._nodes: Dict[int, RealNode] = {}
         self._clients: Dict[int, Client] = {}
         self._journals: Dict[int, List[Work]] = {}
@@ -55,6 +59,9 @@ class Processes:
         self._job = job_number(1, kind, len(splits))
         map_ms = [_MAP_MS_WITH_KILL if victim else 0] * len(splits)
         with contextlib.closing(ports.claim(2 * len(self._ids))) as block:
+            memory_watch = asyncio.ensure_future(
+                watch.limit_memory(self._nodes, self._memory_bytes(splits))
+            )
             try:
                 await self._start(block.ports)
                 for command in input_commands(self._job, splits, map_ms, 0):
@@ -72,12 +79,21 @@ class Processes:
                     self._crashes[0] if self._crashes else failure
                 ) from None
             finally:
+                memory_watch.cancel()
                 for client in self._clients.values():
                     client.close()
                 for process in self._nodes.values():
                     await process.kill()
                 self._show_printed()
                 self._show_waits()
+
+    def _memory_bytes(self, splits: Sequence[Sequence[Pair]]) -> int:
+        """The grader's limit, and room for the job's pairs."""
+        input_bytes = sum(len(text) for split in splits for _, text in split)
+        return (
+            watch.memory_limit(self._is_sanitized)
+            + _MEMORY_PER_INPUT_BYTE * input_bytes
+        )
 
     def _show_printed(self) -> None:
         for printed in self._printed:
@@ -104,7 +120,7 @@ class Processes:
                 config,
                 self._directory / f"node-{node}",
                 client,
-                os.environ.get("FLAVOUR") == "asan",
+                self._is_sanitized,
                 self._crashes.append,
                 acts=False,
             )
