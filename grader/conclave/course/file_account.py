@@ -43,6 +43,7 @@ class Entry:
     is_singular: bool = False   # The reason says "it", so it fits one file.
     is_forbidden: bool = False  # No lab code may do what the reason names.
     ends_calls: bool = False    # A function that the code calls will not work.
+    function: str = ""          # the one that the reason is about
 
 
 @dataclass(frozen=True)
@@ -52,6 +53,7 @@ class Note:
     kind: str  # a Use in lower case, or one of submissions/findings.py
     text: str
     costs_points: bool = False  # It may explain lost points.
+    function: str = ""  # the forbidden or missing one that it is about
 
 
 @dataclass(frozen=True)
@@ -154,7 +156,7 @@ def _note(group: Sequence[Entry]) -> Note:
     return Note(first.use.name.lower(),
                 f"{_problem(group)} {first.remedy}".strip(),
                 any(entry.is_needed or entry.is_forbidden or entry.ends_calls
-                    or entry.output for entry in group))
+                    or entry.output for entry in group), first.function)
 
 
 def _groups(entries: Iterable[Entry]) -> List[List[Entry]]:

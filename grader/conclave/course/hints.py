@@ -84,7 +84,7 @@ def _is_certain(result: TestResult) -> bool:
     evidence = result.evidence
     return bool(
         result.location and evidence.diagnosis_label != "exited"
-        or result.headline.defect or result.hint.startswith(NOTHING_LOST)
+        or result.headline.defect or evidence.hint_is_observed
         or not (result.was_run and result.counts)
         or result.part == own_tests.PART or result.kind == HUNTING)
 
@@ -104,15 +104,18 @@ def of_rule(rule: Rule, test_name: str) -> str:
     return rule.hint
 
 
-def consistent(hint: str, result: TestResult) -> str:
-    """If no crash undid a write, a sync of a file would have changed nothing.
-    That fact then replaces any advice about syncs."""
+def give(result: TestResult, hint: str) -> None:
+    """Sets a result's hint. If no crash undid a write, a sync of a file would
+    have changed nothing. That fact then replaces any advice about syncs."""
     evidence = result.evidence
     is_about_syncs = "sync" in hint.lower()
+    is_observed = False
     if is_about_syncs and evidence.entry_fate in _BY_FATE:
-        return _BY_FATE[evidence.entry_fate]
-    if hint and result.broken in _ABOUT_SYNCS and evidence.disk_failed:
-        return _AFTER_FAILURE
-    if evidence.entry_fate or not (evidence.lost_nothing and is_about_syncs):
-        return hint
-    return NOTHING_LOST + ("" if evidence.has_own_files else f" {BUFFERED}")
+        hint = _BY_FATE[evidence.entry_fate]
+    elif hint and result.broken in _ABOUT_SYNCS and evidence.disk_failed:
+        hint = _AFTER_FAILURE
+    elif is_about_syncs and evidence.lost_nothing and not evidence.entry_fate:
+        hint, is_observed = NOTHING_LOST, True
+        if not evidence.has_own_files:
+            hint += f" {BUFFERED}"
+    evidence.hint, evidence.hint_is_observed = hint, is_observed

@@ -129,8 +129,8 @@ def _with_warnings(grade: Grade, build: Build, checks: MemoryChecks,
     # `make learn` has got the compiler's warnings, and arranges them itself.
     compiled = [] if build.order.is_for_learn else grade.compiled
     # After a failure, the list of changed files may have left the screen.
-    calls = [one for one in build.builder.salvage.forbidden_calls
-             if failed and not any(test.location.endswith(one.split(" ")[0])
+    calls = [call.text for call in build.builder.salvage.forbidden_calls
+             if failed and not any(test.location.endswith(call.place)
                                    for test in failed)][:2]
     warnings = explain.warnings(
         explain.distinct(checks.bugs, explained), compiled,

@@ -315,7 +315,7 @@ class _Accounting:
                 path = self._labs[lab].path(name)
                 yield Entry(path, reason=f"{path}{text}", lab=lab,
                             ends_calls=self._salvage.calls.is_barred(
-                                lab, name, function))
+                                lab, name, function), function=function)
 
     def _of_missing(self) -> Iterator[Entry]:
         for missing in self._salvage.lacking:
@@ -343,7 +343,8 @@ class _Accounting:
         return Entry(self._path(home.caller or home.path),
                      Use.USED if is_there else Use.ABSENT,
                      f"{missing.described(self._path)}. {outcome}",
-                     lab=home.stage, ends_calls=True)
+                     lab=home.stage, ends_calls=True,
+                     function=missing.names[0])
 
 
 def _of_invisible(lab: str, taken: Taken, symbol: str) -> Optional[Entry]:

@@ -14,7 +14,7 @@ from ..language.node import GAVE_UP
 from . import end_places
 
 _LINE_END = re.compile(r" /(?= +(?:\w+ )?at )")  # between the lines
-_DEFECT = re.compile(" /defect=(%s)(?= /|<<|$)" % "|".join(Defect))
+_DEFECT = re.compile(r" /defect=(%s)(?::(\w+))?(?= /|<<|$)" % "|".join(Defect))
 # Addresses remain if the simulator could not look up their lines, for example
 # because the node has damaged the heap (grader/sim/world/places.h).
 _ADDRESSES = re.compile(r"<<[a-z]+:[0-9a-f,]+>>")
@@ -65,6 +65,12 @@ class NodeEnd(enum.Enum):
             # The call stack has only the innocent code that asked for a chunk.
             how = f"{lines_of(how)[0]} /defect={self.defect(how).value}"
         return "is in an " * self.is_loop + how
+
+
+def called(how: str) -> str:
+    """The forbidden or undefined function that ended the node, or ""."""
+    found = _DEFECT.search(how)
+    return found and found[2] or ""
 
 
 def lines_of(how: str) -> List[str]:

@@ -187,5 +187,6 @@ class SimNode(Node):
             at_start=not self.serves, looped=self._end.is_loop, defect=defect,
             hit_barrier=self._end.is_at_barrier(how),
             violates="restarts" if self.failed_restart == self.lives else "")
+        failure.called = sim_end.called(how)
         failure.place = end_places.only_place(sim_end.lines_of(how))
         return failure

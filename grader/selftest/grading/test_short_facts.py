@@ -18,6 +18,7 @@ from conclave.observed.frames import (Frame, Method, encode_reply,
                                       encode_request)
 from conclave.engine import state_table
 from conclave.reports import explanation
+from conclave.submissions.calls import Calls
 from conclave.worlds import sim_end
 
 GCC = """\
@@ -126,6 +127,16 @@ class RawTexts(unittest.TestCase):
             how = f"crashed /defect={defect.value}<<stack:1a,2b>><<freed:3c>>"
             self.assertEqual(sim_end.in_words(how), "crashed")
             self.assertIs(sim_end.NodeEnd.CRASHED.defect(how), defect)
+
+    def test_an_end_names_the_function_that_may_not_be_called(self):
+        calls = Calls()
+        calls.bar("1-rpc", "a.c", "calls usleep(): it blocks")
+        name = re.search(r'conclave_defect = "(.*)"', calls.ends("1-rpc"))[1]
+        how = f"gave up /defect={name}<<stack:1a>>"
+        self.assertEqual((sim_end.in_words(how), sim_end.called(how)),
+                         ("gave up", "usleep"))
+        self.assertIs(sim_end.NodeEnd.FATAL.defect(how), Defect.FORBIDDEN_CALL)
+        self.assertEqual(sim_end.called("crashed /defect=abort"), "")
 
     def test_warnings_name_only_files_that_the_student_has(self):
         self.assertEqual(own_warnings.in_output(GCC, "build/release"), [

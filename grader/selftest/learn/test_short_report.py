@@ -12,6 +12,7 @@ from unittest import mock
 from after_grade import learn_outcome
 from conclave.common.failure import FAILED
 from conclave.course import results
+from conclave.course.file_account import Note
 from conclave.explain import diagnose
 from conclave.learn import fitting, earlier_labs, notices
 from conclave.learn.check import Outcome
@@ -185,6 +186,17 @@ class Screen(WithScreen):
 
 
 class Warnings(WithScreen):
+    def test_a_note_on_the_call_that_failed_is_not_repeated(self):
+        notes = [Note("used", "first", function="usleep"),
+                 Note("used", "second", function="sleep"),
+                 Note("left_out", "third")]
+        test = random_failure(random.Random(1))
+        grade = dataclasses.replace(grade_of(test), notes=notes)
+        self.assertEqual(outcome_of(grade).warnings,
+                         ["first", "second", "third"])
+        test.amend(called="usleep")
+        self.assertEqual(outcome_of(grade).warnings, ["second", "third"])
+
     def test_the_first_verdict_has_the_compilers_warnings(self):
         build = mock.Mock(builder=mock.MagicMock(
             sources={}, recipes={}, messages=["a.c:1:2: warning: oops\n"]))
