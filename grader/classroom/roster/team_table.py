@@ -27,6 +27,7 @@ _HEADINGS = ("groupname teamname team group gruppe groupe equipe grupo equipo "
 _NO_TEAM = re.compile(r"[-–—?]*|#?n/?a|nan|none|unassigned|no (group|team)",
                       re.IGNORECASE)
 _ERROR = re.compile(r"#[A-Z/0]+[!?]")  # of a spreadsheet's formula
+_SUMMARY = re.compile(r"(grand|sub)?totals?(students|teams|groups)?|count")
 
 
 class Member(NamedTuple):
@@ -58,6 +59,8 @@ def read(path: pathlib.Path, encoding: str = ""
     teams: Dict[str, List[Member]] = {}
     is_export = "canvas_group_id" in roster.headings()
     for person in roster.people:
+        if _SUMMARY.fullmatch(columns.letters(person.name)):
+            continue
         team = " ".join(cells.identifier(person.row.value(column)).split())
         if _ERROR.fullmatch(team):
             raise Trouble(f"{path}, line {person.line}: the team is '{team}', "

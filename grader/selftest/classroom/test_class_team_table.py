@@ -42,6 +42,8 @@ class TeamTable(IntakeClass):
         for table in (HEADER + ANN + BOB + CEM, HEADER + ANN + BOB + ANN,
                       HEADER + (ANN + BOB).replace("Team 1", "None"),
                       "id,team\nann,+++\nbob,+++\ncem,-\n",
+                      "id,team\nann,1\nbob,1\ncem,2\nTotal,2\n",
+                      HEADER + ANN + BOB + "Grand total:,,,2,,1,,\n",
                       "groupName,UID\nx,ann@x.edu\nx,bob@x.edu\ny,cem\n",
                       "Teams\n\nTeam;Last name;First name\n1;Alder;Ann\n"
                       "1.0;Birch;Bob\nn/a;Cedar;Cem\nn/a;Nobody;Nora\n"):
