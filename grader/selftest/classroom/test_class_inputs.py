@@ -92,6 +92,15 @@ class Inputs(Results):
         self.folder = self.top / "one"
         self.assertEqual(self.grades(), [9, 5])
 
+    def test_looking_for_other_labs_does_not_change_them(self):
+        other = self.top / "two"
+        self.write("../two/inputs.json", {})
+        self.write("../two/marks.csv", "student,final\n")
+        self.write("../two/manual.json", [])
+        before = sorted(other.rglob("*"))
+        self.give("--overrides", "o.json", total("ann", 9))
+        self.assertEqual(sorted(other.rglob("*")), before)
+
     def test_a_copy_of_a_file_does_not_double_a_bonus(self):
         self.give("--overrides", "a.json", total("ann", "+1"))
         self.give("--overrides", "b.json", total("ann", "+1"), status=1)
