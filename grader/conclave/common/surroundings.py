@@ -275,9 +275,10 @@ def cause_of(error: BaseException) -> str:
         return _CURES[errno.ENOMEM]
     if not isinstance(error, OSError):
         return ""
-    if isinstance(error, PermissionError) and \
-            pathlib.Path(os.path.abspath(str(error.filename))).is_relative_to(ROOT / "solution"):
-        return denied.unreadable(error.filename)  # Packing has closed it.
+    if isinstance(error, PermissionError):
+        path = pathlib.Path(os.path.abspath(str(error.filename)))
+        if path.is_relative_to(ROOT / "solution"):  # Packing has closed it.
+            return denied.unreadable(path)
     left = room() if error.errno == errno.EAGAIN else None
     if left is not None and left < TASKS_OF_A_TEST:
         return no_room(left)
