@@ -65,6 +65,7 @@ class Modes(InOpenDirectory):
         archive.replace(outside / "file", b"")
         tree.mkdir()
         (tree / "link").symlink_to(outside)
+        os.link(outside / "file", tree / "hard link")
         with privacy.private():
             privacy.grant(tree, self.top / "place")
         self.assertEqual(tree.stat().st_mode & 0o777, 0o700)
