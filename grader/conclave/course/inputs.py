@@ -40,7 +40,6 @@ _SYSTEM = "/proc/", "/sys/", "/dev/"
 # a path -> its digest; a directory ends with a slash
 _used: Dict[str, str] = {}
 _fresh: Set[str] = set()    # those that were written after the grade began
-_ignored: Set[str] = set()  # directories
 _is_watching = False
 
 
@@ -130,11 +129,6 @@ def watch(directory: Optional[pathlib.Path] = None) -> None:
         _used[name_of(directory)] = digest(name_of(directory))
 
 
-def ignore(directory: pathlib.Path) -> None:
-    """Declares that a directory holds only copies of the kit's files."""
-    _ignored.add(os.path.abspath(directory))
-
-
 def _audit(event: str, args: Tuple[Any, ...]) -> None:
     if event == "exec":  # Every way to import a module ends here.
         path = getattr(args[0], "co_filename", "<")
@@ -166,8 +160,7 @@ def _record(name: str) -> None:
     path = os.path.abspath(name)
     is_covered = path.startswith(_IN_KIT) and \
         not _NOT_TESTS.match(path, len(_ROOT) + 1)
-    if not (path in _used or is_covered or path.startswith(_SYSTEM)
-            or os.path.dirname(path) in _ignored):
+    if not (path in _used or is_covered or path.startswith(_SYSTEM)):
         _used[path] = contents.digest(path)
         if _is_fresh(path):
             _fresh.add(path)

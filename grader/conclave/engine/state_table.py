@@ -32,23 +32,16 @@ _EMPTY = ("", "0", "0*")  # a column that has nothing else is left out
 Row = Dict[str, str]
 
 
-def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
-          extra: Optional[Mapping[str, Mapping[int, str]]] = None
-          ) -> List[str]:
-    """The lines of the table; `given` has the terms of the initial logs.
-
-    `extra` has a lab's own columns. Commit and applied indexes that are all 0
-    are shown only if a leader has sent entries.
-    """
-    return long_and_short(scene, moment, given, extra or {})[0]
-
-
 def long_and_short(scene: Scene, moment: Moment,
                    given: Mapping[int, Sequence[int]],
                    extra: Mapping[str, Mapping[int, str]]
                    ) -> Tuple[List[str], List[str]]:
-    """In the short table, nodes in the same state share a row, and the initial
-    logs are left out."""
+    """The lines of both tables; `given` has the terms of the initial logs.
+
+    `extra` has a lab's own columns. Commit and applied indexes that are all 0
+    are shown only if a leader has sent entries. In the short table, nodes in
+    the same state share a row, and the initial logs are left out.
+    """
     rows = []
     for node in scene.ids:
         row = _row(scene, moment, node)

@@ -14,7 +14,7 @@ import time
 from typing import (Dict, Iterable, Iterator, List, Mapping, NamedTuple,
                     Optional, Sequence, Set, Tuple)
 
-from basics import bookmarks, atomic, lab_names, sources
+from basics import atomic, lab_names, sources
 
 from ..course import kit, starters
 from ..submissions import begun
@@ -24,8 +24,6 @@ from .checkpoints import (DONE, MODEL, PASSED_AGAIN, REPLACED, Checkpoint,
 from .code import definitions
 from .progress import Progress
 from .route import Step
-
-DIRECTORY = bookmarks.DIRECTORY
 
 
 class Change(NamedTuple):

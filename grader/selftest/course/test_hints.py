@@ -104,9 +104,9 @@ class Tasks(unittest.TestCase):
                              wanted, name)
 
     def test_only_code_that_the_task_implements_is_a_place(self):
-        self.assertEqual([tasks.places(one, self.lab)
+        self.assertEqual([tasks.locations(one, self.lab)
                           for one in tasks.sections(self.readme)],
-                         [["vote.c:1  grant"], [], []])
+                         [[("vote.c", 1, "grant")], [], []])
 
     def test_a_failing_task_comes_first_however_later_tests_end(self):
         def explained(*later):
@@ -161,7 +161,7 @@ class Labs(unittest.TestCase):
                 section = tasks.section_of(
                     directory / "README.md", discover.test_id(course.lab, one),
                     one.part)
-                self.assertEqual(bool(tasks.places(section, directory)),
+                self.assertEqual(bool(tasks.locations(section, directory)),
                                  bool(getattr(section, "code", ())),
                                  section.title)
 
