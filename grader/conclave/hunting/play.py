@@ -148,7 +148,7 @@ def _play(order: Dict[str, Any], spec: Test, guard: Guard, pipes: List[int]
         proxy=pathlib.Path(order["simulator"]), seed=order["seed"], replay="",
         raft=True, sanitized=False,
         trace=pages is not None, brief=True, world=SIM,
-        html=pages and PageDirectory(pages),
+        html=PageDirectory(pages) if pages else None,
         judges=False, make_simulator=lambda *_: HandedSimulator(*pipes)))
     found = {"accuses": not result.passed, "expected": result.expected,
              "seen": result.observed, "line": sum(ended_at)}

@@ -275,9 +275,8 @@ static void a_drain_lets_commands_end(void)
     CHECK(!fake_is_stopped());
     fake_pass_ms(2);
     CHECK(fake_is_stopped());
-    CHECK_TEXT(fake_client_heard(1),
-               ":50\r\n-ERR the node is shutting down\r\n"
-               "-LOADING the node is shutting down\r\n");
+    CHECK_TEXT(fake_client_heard(1), ":50\r\n-ERR the node is shutting down\r\n"
+                                     "-LOADING the node is shutting down\r\n");
     CHECK_INT(co_count(), before);
 }
 

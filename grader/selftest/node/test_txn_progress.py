@@ -13,7 +13,7 @@ discover.load_all(ROOT / "labs")
 
 from conclave_lab_10_sharding.cluster import CALM  # noqa: E402
 from conclave_lab_10_sharding.words import (  # noqa: E402
-    ALONE, ONES, ask, key_in, move, says, word_of)
+    ALONE, ONES, ask, key_in, move, says)
 from conclave_lab_11_transactions.messages import END, PREPARE  # noqa: E402
 from conclave_lab_11_transactions.progress import Clients  # noqa: E402
 from conclave_lab_11_transactions.rules import applied  # noqa: E402
@@ -214,8 +214,8 @@ async def stuck_waiters(c):
 
 class Progress(unittest.TestCase):
     def test_scenarios_hold_in_the_simulator(self):
-        for scenario in (lanes_are_kept, lanes_at_once, blocks_briefly, forwarded,
-                         claims_grow, crowd, replaced_leader, resolved_once,
-                         stuck_waiters):
+        for scenario in (lanes_are_kept, lanes_at_once, blocks_briefly,
+                         forwarded, claims_grow, crowd, replaced_leader,
+                         resolved_once, stuck_waiters):
             with self.subTest(scenario.__name__):
                 holds(self, "transactions", scenario, [1])

@@ -31,9 +31,9 @@ class Edges(unittest.TestCase):
         self.assertNotEqual(set(stops), {"6000000"})
 
     def test_clocks_pass_the_moments_that_the_reports_name(self):
-        words = "explore", "seeds=12", "show=1"
+        text = self.simulate("explore", "seeds=12", "show=1")
         told = set()
-        for order in re.findall(r"^0 (uptime .*)", self.simulate(*words), re.M):
+        for order in re.findall(r"^0 (uptime .*)", text, re.M):
             gap, moment = sim_words.words(order).split(" s short of ")
             self.assertLess(float(gap.split()[-1]), 6)
             told.add(f"starts 0.000 s short of {moment}")
