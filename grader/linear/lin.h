@@ -80,7 +80,7 @@ struct lin_violation {
     /* The last one has the first reply that no order explains. The others are in
      * an order in which they can have taken effect. */
     struct lin_culprit *culprits;
-    uint32_t count;      /* of them */
+    uint32_t count;      /* of them: at most ten */
     struct lin_word key; /* about which that reply is wrong */
     char *state;         /* for people: the key's value there; NULL: unknown */
     uint32_t total;      /* operations on that key and those connected to it */

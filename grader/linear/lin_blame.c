@@ -8,12 +8,14 @@
  * the values that they read and of the value that the wrong one should have seen.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "../net/alloc.h"
 #include "lin_cut.h"
 
 #define TRIAL_STEPS 20000  /* of a search that leaves out replies */
 #define ALL_STEPS   400000 /* of all of them together */
+#define MAX_BLAMED  10     /* operations, with the wrong one */
 #define NOWHERE     UINT32_MAX
 
 struct blame {
@@ -324,6 +326,19 @@ static void list_culprits(struct blame *blame, struct lin_violation *violation)
     add_culprit(violation, &cut->replies[cut->good]);
 }
 
+/* Overlapping appends or increments can hide a lost one for many replies. The
+ * first culprit shows where that began, and the last ones show how it ended. */
+static void drop_middle(struct lin_violation *violation)
+{
+    struct lin_culprit *second = &violation->culprits[1];
+
+    if (violation->count <= MAX_BLAMED)
+        return;
+    memmove(second, second + (violation->count - MAX_BLAMED),
+            (MAX_BLAMED - 1) * sizeof(*second));
+    violation->count = MAX_BLAMED;
+}
+
 void blame_find(struct lin *lin, const struct search_task *task,
                 const struct search_result *verdict)
 {
@@ -350,6 +365,7 @@ void blame_find(struct lin *lin, const struct search_task *task,
         violation->state = text_of_state(lin, misfit, &state);
     }
     list_culprits(&blame, violation);
+    drop_middle(violation);
     cut_free(&blame.cut);
     free(blame.items);
     free(blame.is_blamed);

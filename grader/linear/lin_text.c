@@ -10,7 +10,6 @@
 
 #define HEAD_BYTES 24 /* that are shown of a long word */
 #define TAIL_BYTES 16 /* the same; APPEND changes the end of a value */
-#define SHOWN_MAX  30 /* operations listed */
 
 /* ---- Words ------------------------------------------------------------- */
 
@@ -152,9 +151,6 @@ void lin_print(const struct lin *lin, FILE *text)
     const struct lin_violation *violation = &lin->violation;
     const struct lin_culprit *wrong =
         &violation->culprits[violation->count - 1];
-    uint32_t hidden = violation->count > SHOWN_MAX
-                          ? violation->count - SHOWN_MAX
-                          : 0;
     char *key = text_of_words(lin, &violation->key, 1);
 
     fprintf(text,
@@ -162,9 +158,7 @@ void lin_print(const struct lin *lin, FILE *text)
             "(%u of %u operations on key %s%s):\n",
             violation->count, violation->total, key,
             violation->key_count > 1 ? " and others" : "");
-    if (hidden > 0)
-        fprintf(text, "  %u earlier ones, and\n", hidden);
-    for (uint32_t i = hidden; i < violation->count; i++)
+    for (uint32_t i = 0; i < violation->count; i++)
         put_row(text, &violation->culprits[i]);
     fprintf(text,
             "The history is linearizable until client %d's %s => %s, which "

@@ -122,6 +122,7 @@ class Words(unittest.TestCase):
     def test_unknown_is_never_a_pass(self):
         status, printed = check_text("1 100 200 SET x 1 => OK\n", "--steps", 0)
         self.assertEqual((status, printed.splitlines()[0]), (2, "unknown"))
+        self.assertIn("reached its limit after 0 steps", printed)
 
 
 def stale_history(rng, count, write, keys="k"):
@@ -186,12 +187,25 @@ class Blame(unittest.TestCase):
                     found = self.violation(lines)
                     numbers = [one["number"] for one in found["operations"]]
                     self.assertEqual((numbers[-1], found["key"]), (stale, key))
-                    self.assertLessEqual(len(numbers), 10)
+                    self.assertLess(len(numbers), 10)  # so the limit has cut nothing
                     if write is _set:  # The others depend on all writes before them.
                         self.violation([lines[number] for number in numbers])
                     if write is not _append:  # Its values are shortened.
                         lines[stale] = f"{lines[stale].partition('=>')[0]}=> {found['state']}"
                         self.assertEqual(check_text("\n".join(lines))[0], 0)
+
+    def test_a_lost_one_of_many_equal_appends_blames_at_most_ten(self):
+        """Without the reply to any one append, the read would be right."""
+        for count in 9, 10, 30:
+            lines = [f"1 {at}0 {at}5 APPEND k x => OK" for at in range(1, count + 1)]
+            found = self.violation([*lines, f"1 900 910 GET k => {'x' * (count - 1)}"])
+            self.assertEqual([one["number"] for one in found["operations"]],
+                             [0, *range(count - 8, count + 1)])
+            self.assertEqual(found["state"], "x" * count)
+
+    def test_a_long_value_is_shown_with_its_end(self):
+        found = self.violation([f"1 10 20 SET k {'a' * 99}z => OK", "1 30 40 GET k => nil"])
+        self.assertEqual(found["state"], f'"{"a" * 24}...{"a" * 15}z" (100 bytes)')
 
     def test_an_order_that_shows_only_much_later_is_not_blamed(self):
         """Either write of x can be the last, until a read decides it."""

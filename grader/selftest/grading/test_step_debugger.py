@@ -501,6 +501,12 @@ class Page(InBrowser):
         self.press("f", "Escape", "j")
         self.assertEqual(self.cursor()[1], line_of(RUN, "stats.small = value"))
 
+    def test_a_crash_is_listed_after_the_actions_of_its_upcall(self):
+        self.browser.run(
+            "const step = RUN.steps.find((one) => one.sent.length); "
+            "step.crashed = true; go(step)")
+        self.assertRegex(self.text("#cause"), r"The node: .*sends .*; crashes$")
+
     def test_a_reload_keeps_the_position(self):
         self.click_line("stats.ratio =")
         before = self.cursor()
