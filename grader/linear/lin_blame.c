@@ -3,7 +3,7 @@
  *
  * lin_cut.h gives the first wrong reply, and an order of the operations before
  * it. From the end of that order, replies are left out in ever smaller portions,
- * as long as the rest cannot be explained: a read goes altogether, and a write
+ * as long as no order is found for the rest: a read goes altogether, and a write
  * becomes optional. The replies that remain are blamed, and so are the writes of
  * the values that they read and of the value that the wrong one should have seen.
  */
@@ -34,8 +34,9 @@ static bool *blamed(const struct blame *blame, const struct lin_op *op)
 
 /* ---- The replies that are needed --------------------------------------- */
 
-/* Whether the blamed replies certainly have no explanation. */
-static bool is_bad(struct blame *blame)
+/* Whether a short search explains the blamed replies. With many optional writes,
+ * an order is soon found if there is one, but to rule it out takes long. */
+static bool finds_order(struct blame *blame)
 {
     struct search_task task = blame->cut.whole;
     struct search_result result;
@@ -58,29 +59,28 @@ static bool is_bad(struct blame *blame)
     lin_search(blame->cut.lin, &task, &result);
     blame->steps += result.steps + task.count;
     free(result.order);
-    return result.verdict == LIN_BAD;
+    return result.verdict == LIN_GOOD;
 }
 
-/* Leaves out replies, `size` at a time: those of reads first. */
-static void leave_out(struct blame *blame, bool **kept, uint32_t size)
+/* Leaves out the replies of reads or of writes, `size` at a time. */
+static void leave_out(struct blame *blame, bool **kept, bool of_reads,
+                      uint32_t size)
 {
     uint32_t count = 0;
 
-    for (int writes = 0; writes < 2; writes++) {
-        for (uint32_t i = 0; i < blame->count; i++) {
-            const struct lin_op *op = blame->items[i].op;
+    for (uint32_t i = 0; i < blame->count; i++) {
+        const struct lin_op *op = blame->items[i].op;
 
-            if (*blamed(blame, op) && op != blame->wrong &&
-                op_only_looks(op) == (writes == 0))
-                kept[count++] = blamed(blame, op);
-        }
+        if (*blamed(blame, op) && op != blame->wrong &&
+            op_only_looks(op) == of_reads)
+            kept[count++] = blamed(blame, op);
     }
     for (uint32_t at = 0; at < count && blame->steps < ALL_STEPS; at += size) {
         uint32_t end = at + size < count ? at + size : count;
 
         for (uint32_t i = at; i < end; i++)
             *kept[i] = false;
-        if (is_bad(blame))
+        if (!finds_order(blame))
             continue;
         for (uint32_t i = at; i < end; i++)
             *kept[i] = true;
@@ -94,9 +94,11 @@ static void blame_replies(struct blame *blame)
     for (uint32_t i = 0; i < blame->count; i++)
         *blamed(blame, blame->items[i].op) = blame->items[i].return_us !=
                                              LIN_NEVER;
-    for (uint32_t size = (blame->count + 1) / 2; size > 1; size /= 2)
-        leave_out(blame, kept, size);
-    leave_out(blame, kept, 1);
+    /* Reads go first, while no write is optional and searches are short. */
+    for (uint32_t size = (blame->count + 1) / 2; size > 0; size /= 2)
+        leave_out(blame, kept, true, size);
+    for (uint32_t size = (blame->count + 1) / 2; size > 0; size /= 2)
+        leave_out(blame, kept, false, size);
     free(kept);
 }
 

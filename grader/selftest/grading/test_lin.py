@@ -203,6 +203,15 @@ class Blame(unittest.TestCase):
                              [0, *range(count - 8, count + 1)])
             self.assertEqual(found["state"], "x" * count)
 
+    def test_writes_of_several_keys_are_not_blamed_because_a_search_gives_up(self):
+        rng, lines = random.Random(3), []
+        for at in range(1, 61):
+            request = rng.choice([f"MSET a v{at} b v{at}", f"SET a v{at}", f"APPEND b v{at}"])
+            lines.append(f"1 {at}0 {at}5 {request} => OK")
+        found = self.violation([*lines, "1 700 710 SET a old => OK",
+                                "1 720 730 MSET a new b new => OK", "1 740 750 GET a => old"])
+        self.assertEqual([one["number"] for one in found["operations"]], [60, 61, 62])
+
     def test_a_long_value_is_shown_with_its_end(self):
         found = self.violation([f"1 10 20 SET k {'a' * 99}z => OK", "1 30 40 GET k => nil"])
         self.assertEqual(found["state"], f'"{"a" * 24}...{"a" * 15}z" (100 bytes)')
