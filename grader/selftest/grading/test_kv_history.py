@@ -12,6 +12,7 @@ from paths import ROOT
 
 CHECK = ROOT / (os.environ.get("BUILD") or "build") / "release" / "check"
 
+from conclave.common.contradiction import Blamed, Contradiction
 from conclave.common.failure import Failure, GraderError
 from conclave.common.resp import RespError
 from conclave.language.kv_client import Store
@@ -129,6 +130,10 @@ class Judged(unittest.TestCase):
         self.assertEqual([row.partition(" s ")[2].strip() for row in found.rows()], [
             "[-]          SET x 1 -> OK", "[-]      SET x 2 -> OK",
             "[-]  GET x -> 1  <-- wrong: x is 2"])
+
+    def test_a_reply_that_only_a_rule_rejects_is_not_called_wrong(self):
+        row, = Contradiction((Blamed("GET x", "1", 10, 20),)).rows()
+        self.assertTrue(row.endswith("GET x -> 1  <-- violates the rule"), row)
 
     def test_the_failure_names_the_command_and_its_time_on_the_clusters_clock(self):
         store = Store(types.SimpleNamespace(now_ms=lambda: 5000.0))
