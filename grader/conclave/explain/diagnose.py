@@ -126,12 +126,13 @@ def _check_memory(lab: LabResult, build: Build, checks: MemoryChecks,
 def _with_warnings(grade: Grade, build: Build, checks: MemoryChecks,
                    explained: Sequence[Bug]) -> Grade:
     failed = _failed(grade)
-    # `make learn` has got the compiler's warnings, and arranges them itself.
-    compiled = [] if build.order.is_for_learn else grade.compiled
     # After a failure, the list of changed files may have left the screen.
     calls = [call.text for call in build.builder.salvage.forbidden_calls
              if failed and not any(test.location.endswith(call.place)
                                    for test in failed)][:2]
+    compiled = grade.compiled
+    if build.order.is_for_learn:  # It has got both, and arranges them itself.
+        calls, compiled = [], []
     warnings = explain.warnings(
         explain.distinct(checks.bugs, explained), compiled,
         [*calls, *checks.notices], explain.WARNING_ROWS_BEFORE_FAILURE

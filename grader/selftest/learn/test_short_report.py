@@ -19,6 +19,7 @@ from conclave.learn.check import Outcome
 from conclave.learn.interactive import Interactive
 from conclave.reports import short_report
 from conclave.locate.workspace import Workspace
+from conclave.submissions.calls import ForbiddenCall
 from task_cuts import reference_tasks
 from test_learn_screens import ELECTION, WithLabs, ids, settle
 
@@ -196,6 +197,16 @@ class Warnings(WithScreen):
                          ["first", "second", "third"])
         test.amend(called="usleep")
         self.assertEqual(outcome_of(grade).warnings, ["second", "third"])
+
+    def test_only_a_grade_repeats_a_forbidden_call_as_a_warning(self):
+        build = mock.Mock(builder=mock.MagicMock(sources={}, messages=[]))
+        build.builder.salvage.forbidden_calls = [ForbiddenCall("a.c:3", "no")]
+        grade = dataclasses.replace(grade_of(random_failure(random.Random(1))),
+                                    interrupted=True)  # Nothing is replayed.
+        for is_for_learn, warnings in (False, ["no"]), (True, []):
+            build.order.is_for_learn = is_for_learn
+            self.assertEqual(diagnose.by_replays(
+                grade, build, None, None, print).warnings, warnings)
 
     def test_the_first_verdict_has_the_compilers_warnings(self):
         build = mock.Mock(builder=mock.MagicMock(
