@@ -189,6 +189,15 @@ def large_shuffle(rng: random.Random) -> Job:
     return job
 
 
+def long_transfer(rng: random.Random, count: int) -> Job:
+    """One split has so many values of 36 kB for one key."""
+    job = plain(rng, 2, 6, map_ms=200, reduce_ms=0)
+    rng.choice(job.splits).extend(
+        (b"frequent", _long(rng, 36_000, MARK)) for _ in range(count)
+    )
+    return job
+
+
 def large_output(rng: random.Random) -> Job:
     job = plain(rng, 1, 6, map_ms=200, reduce_ms=0)
     job.splits[0] += [(_long(rng, 100_000), b"1") for _ in range(60)]

@@ -326,24 +326,28 @@ async def knows_its_leader(c):
 # In the simulated world only: it looks at when requests leave.
 @test("A candidate requests all votes in parallel", part="B", points=1,
       ids=[0, 1, 3, 4, 5], peers=[0, 3, 4, 5],
+      clusters=[{"ids": tuple(range(16)), "peers": (0, *range(2, 16))}, {}],
       config=dict(PATIENT, rpc_timeout_ms=20), needs="stands",
       worlds=("sim",), rule="labs/2-election/README.md, Task 4d")
 async def asked_together(c):
     """None of four peers replies. Later, one peer replies with errors and
     another closes its stream, so their calls fail immediately. A candidate that
-    retries must still pause first."""
-    *_, four, five = await sit(c, *c.spec.peers)
+    retries must still pause first. A second cluster has 16 voters."""
+    # One after the other, 15 peers would connect too late for the first election.
+    seats = [Seat(c, peer, 1) for peer in c.spec.peers]
+    await asyncio.gather(*(seat.sit(SOON_S) for seat in seats))
+    *_, failing, closing = seats
     await rounds_of_campaigns(c, [1], 3, 0)
 
     async def hang_up():
         while True:
-            await five.asked_for_vote()
-            five.asked_on.reset()
-            five.asked_on = await five.peer.accept(1)
+            await closing.asked_for_vote()
+            closing.asked_on.reset()
+            closing.asked_on = await closing.peer.accept(1)
 
     async def fail():
         while True:
-            await four.fail(await four.asked_for_vote())
+            await failing.fail(await failing.asked_for_vote())
 
     tasks = [asyncio.ensure_future(one) for one in (hang_up(), fail())]
     await rounds_of_campaigns(c, [1], 6, 0)
@@ -367,14 +371,14 @@ async def asked_together(c):
                          "fails, whether it timed out, got an error or lost "
                          "its stream.")
         failed_ms[frame.to] = now_ms
-        if frame.to < 4:
+        if frame.to < failing.id:
             failed_ms[frame.to] += frame.msg["budget_ms"]
         asked_ms[term_of(frame)].setdefault(frame.to, now_ms)
     for term in sorted(asked_ms)[:2]:
         times = sorted(asked_ms[term].values())
-        c.check(len(times) == 4 and times[-1] - times[0] <= 20,
-                expected="all four peers receive their RequestVote at the same "
-                         f"time in term {term}",
+        c.check(len(times) == len(c.spec.peers) and times[-1] - times[0] <= 20,
+                expected=f"all {len(c.spec.peers)} peers receive their "
+                         f"RequestVote at the same time in term {term}",
                 observed=f"{len(times)} of those nodes were asked, and the "
                          f"last node was asked {times[-1] - times[0]:.0f} ms "
                          "after the first",

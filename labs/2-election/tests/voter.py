@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Awaitable, Dict, Optional, Sequence, Tuple
 
-from conclave import BUDGET_MS, Cluster, ErrorReply, Method, check_stalled_disk
+from conclave import (BUDGET_MS, Cluster, ErrorReply, Method, backlogs,
+                      check_stalled_disk)
 
 from ._recovery import LEFT_BEHIND, success_or_exit
 from .causes import test
@@ -95,13 +96,38 @@ async def one_vote_a_term(c):
     await _ask(c, three, False, 5, "node 1's vote for node 2 still holds")
 
 
+async def _ask_together(c: Cluster, seats: Sequence[Seat], term: int,
+                        count: int) -> None:
+    """The rule vote-once checks that only one candidate gets the vote. A voter
+    that serves one request at a time may start an election meanwhile."""
+    c.note(f"nodes 2 and 3 send {count} requests for a vote in term {term}")
+    calls = []
+    for seat in c.rng.choices(seats, k=count):
+        calls.append((seat, await seat.send(
+            Method.REQUEST_VOTE, budget_ms=600_000, term=term,
+            candidate=seat.id)))
+        await c.sleep(1)  # Otherwise one stream's requests all arrive first.
+    granted, refused = set(), set()
+    for seat, call in calls:
+        answer = await seat.answer_to(call)
+        if answer["granted"]:
+            granted.add(seat.id)
+        elif answer["term"] <= term:
+            refused.add(seat.id)
+    c.check(granted and not granted & refused,
+            expected=f"one candidate gets the vote of term {term}, as often "
+                     "as it asks",
+            observed=f"nodes {sorted(granted)} got a grant, and nodes "
+                     f"{sorted(refused)} got a refusal")
+
+
 @test("Two concurrent requests do not both get the vote", part="A", points=1,
       peers=[2, 3], config=dict(CALM, store_sync_ms=300),
       needs="grants_a_vote", rule=VOTE_2,
       about="vote-once", safety=True)
 async def two_ask_at_once(c):
     """Two candidates request a vote in the same term while a sync takes 300
-    ms."""
+    ms. In the simulator, they then send up to 300 requests in that time."""
     two, three = await sit(c, 2, 3)
     answers = await asyncio.gather(*(_or_refusal(c, seat.ask_vote(5), 5)
                                      for seat in (two, three)))
@@ -109,6 +135,10 @@ async def two_ask_at_once(c):
         c.check(any(answer["granted"] for answer in answers),
                 expected="one of the two candidates gets the vote",
                 observed="both requests were refused")
+    if c.proxy.name == "sim":
+        for number, count in enumerate(backlogs(c.rng, count=2), 1):
+            with c.aside():
+                await _ask_together(c, (two, three), 10 * number, count)
 
 
 async def _check_term_of_vote(c: Any, two: Seat, three: Seat) -> None:

@@ -16,8 +16,8 @@ from conclave_lab_5_kv.words import others
 
 from . import leader, voter
 from .words import (ENDS, LEASE, LED, LONG_MS, NEAR_MS, PROMISE, PROMISE_MS,
-                    READ_MS, WATCH, Read, check_held, check_over, granted,
-                    lease_ms, led, refused, silence, until_ms)
+                    READ_MS, WATCH, WIDE, Read, check_held, check_over,
+                    granted, lease_ms, led, refused, silence, until_ms)
 
 _voter = functools.partial(test, part="A", points=0, graded=False,
                            peers=[2, 3], config=WATCH, worlds=("sim",),
@@ -135,7 +135,8 @@ async def ends_without_drift(c: Cluster) -> None:
     await leader.lease_ends(c)
 
 
-@_leader("A slow reply does not make the lease outlast the promise")
+@_leader("A slow reply does not make the lease outlast the promise",
+         config=dict(WIDE, clock_drift_percent=0))
 async def counted_from_sending(c: Cluster) -> None:
     """The voter replies late to some requests, and out of order to others."""
     await leader.from_sending(c)
