@@ -16,7 +16,7 @@ import pathlib
 import tempfile
 from typing import Any, Dict, List, Mapping, Optional, Sequence
 
-from basics import privacy
+from basics import on_disk, privacy
 
 from . import admission
 from .common.trouble import Trouble
@@ -81,9 +81,11 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
 def applied(found: Sequence[Entry], inputs: Inputs) -> List[Entry]:
     """A download's entries, with the given files that still count."""
     by_student = {entry.student: entry for entry in found}
-    for path in sorted(inputs.results.glob(f"{GIVEN}/*/{_RECORD}")):
-        facts = store.read_json(path)
-        entry = _entry(path.parent, facts)
+    for place in on_disk.children(inputs.results / GIVEN):
+        is_scratch = place.name.startswith(".")
+        if is_scratch or not (facts := store.read_json(place / _RECORD)):
+            continue
+        entry = _entry(place, facts)
         upload = by_student.get(entry.student)
         if upload is None and (upload := _first_upload(entry, found, inputs)):
             del by_student[upload.student]

@@ -97,6 +97,12 @@ class Unreadable(Server):
                 self.run_as(ASSISTANT, "--report rpc/results", 0, [2]), name)
             os.chmod(name, 0o660)
 
+    def test_files_that_were_given_for_a_student(self):
+        self.grade(INSTRUCTOR)
+        make_directory("rpc/results/given", 0o700)
+        self.assert_unreadable(self.run_as(
+            ASSISTANT, "rpc.zip --lab rpc", statuses=[2]), "given")
+
     def test_another_lab(self):
         self.start(CLOSED, PRIVATE)
         for lab in LABS:
