@@ -101,7 +101,7 @@ def pair(these: Sequence[Graded], those: Sequence[Graded], where: str
                 "namesakes", "cannot tell whether {} is {} in {}; give both "
                 "labs a --roster with ids", label(one),
                 " or ".join((label(those[at]) for at in sorted(found))),
-                where))
+                where, students=[one.student]))
     return same, doubts
 
 

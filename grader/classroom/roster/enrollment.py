@@ -173,7 +173,8 @@ def _mixed_up(rows: Sequence[Graded], matched:
             warnings.append(notice(
                 "mixed-up", "{}: a row has the name {} but the id of {}, "
                 "and was used for {}; correct the name or the id", roster.name,
-                person.name, other[0], one.student))
+                person.name, other[0], one.student,
+                students=[row.student for row in (one, *others)]))
     return warnings
 
 

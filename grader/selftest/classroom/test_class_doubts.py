@@ -4,6 +4,10 @@ import pathlib
 import re
 import zipfile
 
+from classroom.common.notice import notice, students_of
+from classroom.reports import doubted, standing
+from classroom.results.store import Graded
+from classroom.roster import across_labs
 from intake_class import COURSE, IntakeClass
 
 REPORT = "--report rpc-results --canvas export.csv --column rpc --missing 0"
@@ -50,6 +54,29 @@ class Doubts(IntakeClass):
         self.review(REPORT, said)
         self.assertEqual(self.posted(), {**EVERYONE, "bob": "10"})
         self.assertEqual(self.sent(), ["ann", "bob", "cem"])
+
+    def test_an_unclear_row_concerns_only_those_whom_it_may_mean(self):
+        self.assertNotIn("Left out", self.do(REPORT))
+        self.write("logins.csv", "name,login\nann,a1\nbob,b2\ncem,c3\n")
+        self.write("more.csv", "name,login\nann,b2\n")
+        said = self.do(f"{REPORT} --roster logins.csv --roster more.csv", 1)
+        self.assertIn("the name ann but the id of bob", said)
+        self.assertEqual(self.posted(), {**EVERYONE, "ann": "", "bob": ""})
+
+    def test_a_namesake_in_another_lab_concerns_one_student(self):
+        own, *others = (Graded.of(name, self.folder, {"name": "Wei Li"})
+                        for name in ("a", "b", "c"))
+        _, (warning,) = across_labs.pair([own], others, "rpc")
+        self.assertEqual(students_of(warning), ["a"])
+
+    def test_a_doubt_about_an_upload_concerns_all_who_share_it(self):
+        self.write("rpc-results/overrides.json", [
+            {"student": "dee", "with": "ann", "reason": "Partners"}])
+        told = standing.read(pathlib.Path("rpc-results"))
+        for kind, students in (("flaky", {"ann-1", "dee-4"}),
+                               ("far-extension", {"ann-1"})):
+            self.assertEqual(doubted.find(
+                told, [notice(kind, "", students=["ann-1"])]), students)
 
     def test_a_new_doubt_deletes_a_file_that_has_the_grade(self):
         self.write("rpc-results/overrides.json", [
