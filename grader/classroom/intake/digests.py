@@ -10,7 +10,7 @@ import dataclasses
 import hashlib
 import pathlib
 import tempfile
-from typing import Dict, Mapping, Sequence
+from typing import Dict, Mapping
 
 from conclave.submissions import findings
 
@@ -29,9 +29,7 @@ def of(top: pathlib.Path, texts: Mapping[str, bytes]) -> str:
         repr((code, sorted(texts.items()))).encode()).hexdigest()
 
 
-def of_earlier_attempts(entry: Entry, stages: Sequence[str],
-                        labs: Sequence[str], kit: pathlib.Path,
-                        documents: Mapping[str, Sequence[str]] = {}
+def of_earlier_attempts(entry: Entry, wanted: written_work.Wanted
                         ) -> Dict[str, str]:
     """The digests of the earlier attempts in the download, by their times,
     or else by their ids."""
@@ -44,8 +42,8 @@ def of_earlier_attempts(entry: Entry, stages: Sequence[str],
                 contextlib.suppress(Refused):
             files = pathlib.Path(name, "files")
             work = written_work.unpack(
-                dataclasses.replace(entry, attempt=attempt), files,
-                written_work.Wanted(stages, labs, kit, documents))
-            top, _ = written.gather(files, stages, labs, kit)
+                dataclasses.replace(entry, attempt=attempt), files, wanted)
+            top, _ = written.gather(files, wanted.stages, wanted.labs,
+                                    wanted.kit)
             found[attempt.when or attempt.id] = of(top, work.graded_texts())
     return found

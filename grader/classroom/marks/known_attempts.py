@@ -36,8 +36,10 @@ def collect(results: pathlib.Path, uploads: Sequence[Graded],
     without_code = inspections.without_code(results)
     newest: Dict[str, str] = {}  # An old group may still list a student.
     for upload in uploads:
-        for name in () if is_gone(upload) else authors[submitter(upload)]:
-            newest[name] = max(newest.get(name, ""), _when(upload))
+        if upload.standing.is_gone:
+            continue
+        for name in authors[submitter(upload)]:
+            newest[name] = max(newest.get(name, ""), upload.upload.when)
     found: List[Attempt] = []
     for upload in uploads:
         home = submitter(upload)
@@ -47,20 +49,15 @@ def collect(results: pathlib.Path, uploads: Sequence[Graded],
         own = [_inspected(upload, attempt, without_code)
                for attempt in _of_upload(results, upload, names, own_records,
                                          late, needs_all)]
-        if is_gone(upload):
+        if upload.standing.is_gone:
             own = _left_behind(upload, own, own_records)
             last_of = tuple(name for name in names if name not in newest)
         else:
             last_of = tuple(name for name in names
-                            if newest[name] == _when(upload))
+                            if newest[name] == upload.upload.when)
         found += [attempt._replace(last_of=last_of) if attempt.last_of
                   else attempt for attempt in own]
     return _merged(found, authors)
-
-
-def is_gone(upload: Graded) -> bool:
-    """Whether the last download no longer has this upload."""
-    return upload.standing.is_gone
 
 
 def has_result(upload: Graded, attempt: Attempt) -> bool:
@@ -96,10 +93,6 @@ def _inspected(upload: Graded, attempt: Attempt, without_code: AbstractSet[str]
     has_points = has_result(upload, attempt) and upload.grading.score
     return attempt._replace(without_code=str(key)) \
         if key in without_code and not has_points else attempt
-
-
-def _when(upload: Graded) -> str:
-    return upload.upload.when
 
 
 def _paths(upload: Graded) -> str:

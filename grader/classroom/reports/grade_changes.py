@@ -10,6 +10,7 @@ from __future__ import annotations
 import dataclasses
 import pathlib
 from dataclasses import dataclass
+from statistics import median
 from typing import List, Sequence, Tuple
 
 from ..marks import marks
@@ -17,7 +18,6 @@ from ..marks.overrides import EVERYBODY
 from ..results import compare, store
 from ..results.store import Graded
 from ..roster.identity import label
-from .items import median
 
 
 @dataclass(frozen=True)

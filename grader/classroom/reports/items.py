@@ -13,8 +13,8 @@ be said (everybody has the same points) is None.
 from __future__ import annotations
 
 import math
-import statistics
 from dataclasses import dataclass, field
+from statistics import fmean
 from typing import Dict, List, Optional, Sequence, Tuple
 
 from conclave.course import causes
@@ -85,7 +85,7 @@ def _measure(item: Item, rows: Sequence[Row], totals: Sequence[float]
             for row, total in zip(rows, totals) if item.name in row]
     if not mine or not item.max_score:
         return
-    item.difficulty = _mean([one for one, _ in mine]) / item.max_score
+    item.difficulty = fmean([one for one, _ in mine]) / item.max_score
     item.discrimination = correlation(mine)
     item.spread = _spread([(one / item.max_score, one + rest)
                            for one, rest in mine])
@@ -110,8 +110,8 @@ def correlation(pairs: Sequence[Tuple[float, float]]) -> Optional[float]:
     """Pearson's; None when one of the two never varies."""
     if len(pairs) < 2:
         return None
-    x_mean = _mean([x for x, _ in pairs])
-    y_mean = _mean([y for _, y in pairs])
+    x_mean = fmean([x for x, _ in pairs])
+    y_mean = fmean([y for _, y in pairs])
     xx = sum((x - x_mean) ** 2 for x, _ in pairs)
     yy = sum((y - y_mean) ** 2 for _, y in pairs)
     if xx <= 1e-12 or yy <= 1e-12:
@@ -126,8 +126,8 @@ def _spread(pairs: Sequence[Tuple[float, float]]) -> Optional[float]:
     if size < 1:
         return None
     ordered = sorted(pairs, key=lambda one: one[1])
-    return _mean([share for share, _ in ordered[-size:]]) - \
-        _mean([share for share, _ in ordered[:size]])
+    return fmean([share for share, _ in ordered[-size:]]) - \
+        fmean([share for share, _ in ordered[:size]])
 
 
 def alpha(graded: Sequence[Graded], lab: str) -> Optional[float]:
@@ -146,12 +146,8 @@ def alpha(graded: Sequence[Graded], lab: str) -> Optional[float]:
     return len(names) / (len(names) - 1) * (1 - parts / total)
 
 
-def _mean(values: Sequence[float]) -> float:
-    return sum(values) / len(values)
-
-
 def _variance(values: Sequence[float]) -> float:
-    mean = _mean(values)
+    mean = fmean(values)
     return sum((value - mean) ** 2 for value in values) / len(values)
 
 
@@ -160,7 +156,3 @@ def hardest(found: Sequence[Item], count: int = 10) -> List[Item]:
     return sorted((item for item in found if item.count),
                   key=lambda item: (item.pass_rate, -item.max_score,
                                     item.name))[:count]
-
-
-def median(values: Sequence[float]) -> float:
-    return statistics.median(values)

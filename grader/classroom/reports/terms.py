@@ -10,6 +10,7 @@ other had, equal but for blanks and comments, are told.
 from __future__ import annotations
 
 import pathlib
+import statistics
 from typing import Dict, List, Sequence, Tuple
 
 from ..common import sheet
@@ -56,7 +57,7 @@ def _share(graded: Sequence[Graded]) -> str:
     shares = [100 * mark.earned / mark.max_score
               for mark in marks.mark_all(graded) if mark.max_score]
     return (f"{len(graded)} students with a median of "
-            f"{items.median(shares or [0.0]):.0f} %")
+            f"{statistics.median(shares or [0.0]):.0f} %")
 
 
 def _copied(now: Sequence[Graded], then: Sequence[Graded]) -> List[str]:

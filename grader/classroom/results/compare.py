@@ -59,8 +59,3 @@ def shown(sentences: List[str]) -> List[str]:
     rest = len(sentences) - MAX_LISTED
     return sentences if rest <= 0 else \
         sentences[:MAX_LISTED] + [f"... and {rest} more"]
-
-
-def points(first: Result, second: Result) -> float:
-    """By how much the score moved."""
-    return float(second.get("score", 0)) - float(first.get("score", 0))
