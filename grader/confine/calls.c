@@ -156,12 +156,12 @@ int calls_of_node(void)
     return install(all, count);
 }
 
-int calls_of_tool(void)
+int calls_of_tool(bool has_sockets)
 {
     const size_t count = sizeof(nobodys) / sizeof(nobodys[0]);
     struct filter_rule all[FILTER_MAX_RULES];
 
     memcpy(all, nobodys, sizeof(nobodys));
     all[count] = (struct filter_rule)REFUSED(socket);
-    return install(all, count + 1);
+    return install(all, has_sockets ? count : count + 1);
 }

@@ -40,19 +40,21 @@ static const char usage[] =
     "  --connect PORT    allow connecting to this port\n"
     "  --limit WHAT=N    as, core, cpu, data, fsize, nofile or nproc\n"
     "  --node            forbid new processes, signals and shared memory\n"
-    "  --tool            forbid administrative system calls\n"
+    "  --tool            forbid administrative system calls and sockets\n"
+    "  --sockets         with --tool: allow sockets, as a container does\n"
     "  --probe           print what the kernel supports, and exit\n";
 
 enum place_kind { PLACE_READ, PLACE_WRITE, PLACE_BIND, PLACE_CONNECT };
 
 /* What was asked for. */
 struct order {
-    long user;      /* -1: stay who you are */
-    bool has_ports; /* ports are fenced */
-    bool has_files; /* files are fenced */
-    bool is_node;   /* calls are filtered as a node's */
-    bool is_tool;   /* calls are filtered as a compiler's */
-    size_t count;   /* of places */
+    long user;        /* -1: stay who you are */
+    bool has_ports;   /* ports are fenced */
+    bool has_files;   /* files are fenced */
+    bool is_node;     /* calls are filtered as a node's */
+    bool is_tool;     /* calls are filtered as a compiler's */
+    bool has_sockets; /* but it may open sockets */
+    size_t count;     /* of places */
     struct {
         enum place_kind kind; /* what it is good for */
         const char *name;     /* a path, or a port's number */
@@ -176,7 +178,7 @@ _Noreturn static void run(const struct order *order, char **words)
     if (fence_close(&fence) != 0)
         fail("cannot apply the Landlock rules", "");
     if ((order->is_node && calls_of_node() != 0) ||
-        (order->is_tool && calls_of_tool() != 0))
+        (order->is_tool && calls_of_tool(order->has_sockets) != 0))
         fail("cannot install the system call filter", "");
     execv(words[0], words);
     fail("cannot run ", words[0]);
@@ -189,7 +191,7 @@ static int can_filter(void)
     pid_t child = fork();
 
     if (child == 0)
-        _exit(filter_works() && calls_of_tool() == 0 ? 0 : 1);
+        _exit(filter_works() && calls_of_tool(false) == 0 ? 0 : 1);
     return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
@@ -203,6 +205,7 @@ enum option_code {
     OPTION_LIMIT,
     OPTION_NODE,
     OPTION_TOOL,
+    OPTION_SOCKETS,
     OPTION_PROBE,
 };
 
@@ -216,6 +219,7 @@ static const struct option known[] = {
     {"limit", required_argument, NULL, OPTION_LIMIT},
     {"node", no_argument, NULL, OPTION_NODE},
     {"tool", no_argument, NULL, OPTION_TOOL},
+    {"sockets", no_argument, NULL, OPTION_SOCKETS},
     {"probe", no_argument, NULL, OPTION_PROBE},
     {NULL, 0, NULL, 0},
 };
@@ -251,6 +255,9 @@ static void obey(struct order *order, int code)
         break;
     case OPTION_TOOL:
         order->is_tool = true;
+        break;
+    case OPTION_SOCKETS:
+        order->has_sockets = true;
         break;
     default:
         refuse("invalid option; see the usage below", "");

@@ -41,7 +41,7 @@ def _write_autograder(files: Files, path: pathlib.Path, is_zipped: bool,
     # Students' packages may go here too.
     path.parent.mkdir(parents=True, exist_ok=True)
     with contextlib.nullcontext() if is_public else privacy.private(path, staff=staff):
-        if is_new:
+        if is_new and staff.members:
             privacy.grant(path.parent, path.parent)
         if is_zipped:
             replace(path, zip_bytes(files))

@@ -83,7 +83,8 @@ class Machine:
             name = shlex.quote(str(one))
             lines += [f"mount --bind {name} {name}",
                       f"mount -o remount,ro,bind {name}"]
-        inner = [str(confine), "--tool", "--limit", f"nproc={self.tasks}",
+        inner = [str(confine), "--tool", "--sockets",
+                 "--limit", f"nproc={self.tasks}",
                  "--limit", f"fsize={self.file_mb * MB}"]
         if self.user:
             inner += ["--user", str(self.user)]
