@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import os
 from typing import Any, Optional
+
+from basics.prefixes import common_prefix
 
 _VISIBLE_BYTES = 8  # Every short form shows this much of a text.
 _SHORT_BYTES = 16   # and all of a text with this length
@@ -34,7 +35,7 @@ def difference(wanted: Any, found: Any) -> str:
 def of_bytes(wanted: bytes, found: bytes, size: Optional[int] = None) -> str:
     """If `found` is only the start of a value, `size` is the value's."""
     size = len(found) if size is None else size
-    same = len(os.path.commonprefix([wanted, found]))
+    same = len(common_prefix([wanted, found]))
     is_text = all(byte in range(32, 127) for byte in (wanted + found)[:64])
     is_visible = same < _VISIBLE_BYTES or \
         max(len(wanted), size) <= _SHORT_BYTES

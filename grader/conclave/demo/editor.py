@@ -3,8 +3,9 @@ before it, and complete its words."""
 
 from __future__ import annotations
 
-import os
 from typing import Callable, List, Optional
+
+from basics.prefixes import common_prefix
 
 MAX_LINE = 4096           # characters that may be typed in one line
 
@@ -76,7 +77,7 @@ class Editor:
                  if one.lower().startswith(start.lower())]
         if not words:
             return
-        common = os.path.commonprefix(words)
+        common = common_prefix(words)
         if len(words) == 1:
             common += " "
         elif len(common) <= len(start):
