@@ -11,14 +11,16 @@ from conclave.bugs import planted
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 19
+SLOW = 22
 
 # A bug, and a test that fails: a memory bug, a violated rule with log lines,
-# and the checker in a randomized and in a scripted test.
+# the checker in a randomized and in a scripted test, and a test whose later
+# seeds run after a violation.
 SAMPLE = (("late-reply-written", "rpc/late_reply"),
           ("old-term-counted", "replication/figure_8"),
           ("any-node-reads", "kv/swarm"),
-          ("retry-applied-twice", "kv/failover"))
+          ("retry-applied-twice", "kv/failover"),
+          ("paxos-ballot-keeps-rivals-id", "paxos/outbid"))
 DIAGNOSIS = "cause", "exited", "noticed", "waiting", "location", "suspects"
 
 
