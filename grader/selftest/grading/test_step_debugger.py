@@ -110,6 +110,22 @@ class Recording(unittest.TestCase):
             self.assertEqual([one.reason for one in opening.choose(
                 {**RUN, "steps": steps, "open": number}, lines)], reasons)
 
+    def test_a_commit_of_another_node_or_a_later_one_is_no_opening(self):
+        names = {"stats.small": "raft.commit_index"}
+        values = [[kind, names.get(name, name), *rest]
+                  for kind, name, *rest in RUN["values"]]
+        nodes = {one["n"]: one["node"] for one in RUN["steps"]}
+        found = []
+        for number in nodes:
+            run = {**RUN, "values": values, "open": number}
+            found += [(number, one.step)
+                      for one in opening.choose(run, [], is_about_commit=True)
+                      if one.reason == "commit"]
+        self.assertTrue(found)
+        for number, commit in found:
+            self.assertLessEqual(commit, number)
+            self.assertEqual(nodes[commit], nodes[number])
+
     def test_a_read_of_the_store_sees_its_own_node_and_part(self):
         history = StoreHistory()
         history.reads("node 1", 1,
@@ -505,7 +521,7 @@ class Page(InBrowser):
         self.browser.run(
             "const step = RUN.steps.find((one) => one.sent.length); "
             "step.crashed = true; go(step)")
-        self.assertRegex(self.text("#cause"), r"The node: .*sends .*; crashes$")
+        self.assertRegex(self.text("#cause"), r"node: .*sends .*; crashes$")
 
     def test_a_reload_keeps_the_position(self):
         self.click_line("stats.ratio =")
