@@ -216,11 +216,15 @@ class Older(Results):
         # Since kit 1.5, --term repeats the lab's warning about late.json.
         wanted[-1] = 1, wanted[-1][1]
         total = self.table("old/term.csv", "name")["ada"]["total, %"]
+        if commit == COMMITS["1.22"]:
+            self.check_reviewed_term(old)
         shutil.rmtree(top / "old")
         if not Older.today:
             Older.today = self.play(ROOT, "new", TERM + CORRECTIONS)
         self.assertEqual(Older.today, wanted)
         self.assertEqual(self.play(ROOT, "upgraded", CORRECTIONS), wanted[3:])
+        self.assertFalse((top / "upgraded/term.csv").exists())
+        self.review_term(ROOT, "upgraded")
         self.assertEqual(
             self.table("upgraded/term.csv", "name")["ada"]["total, %"], total)
         (top / "moved/course.ini").unlink()
@@ -233,6 +237,21 @@ class Older(Results):
              "--term --out term.csv")]),
             wanted[1:2], self.said)
         self.assertIn("cem: 0 of 10 -> dropped", self.said)
+
+    def review_term(self, kit, name):
+        """Repeats --term with the codes that it has just printed."""
+        options = re.findall(r"--reviewed \w+", self.said)
+        (status, _), = self.play(kit, name, [
+            ({}, " ".join(["--term --out term.csv", *options]))])
+        self.assertEqual(status, 0, self.said)
+
+    def check_reviewed_term(self, old):
+        """Warnings that were reviewed with the older kit stay settled."""
+        self.review_term(old, "old")
+        (status, _), = self.play(ROOT, "old", [({}, "--term --out again.csv")])
+        self.assertEqual(status, 0, self.said)
+        self.assertEqual(self.table("old/again.csv", "name"),
+                         self.table("old/term.csv", "name"))
 
     def test_teams_keep_their_grades_unless_those_were_wrong(self):
         self.write("rpc.py", (SUPPORT / "fake_grade.py").read_text())
