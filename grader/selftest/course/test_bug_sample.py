@@ -24,6 +24,10 @@ GUARDS = {
     "load.py": ["own-sync-counts-only-when-idle"],
     "outages.py": ["proposal-stops-waiting", "pauses-after-full-disk"],
 }
+# The other modules there make up the cluster, on which every test depends.
+CLUSTER = {f"{name}.py" for name in """
+    calls client cluster disk disk_settings kv_client kv_clients kv_history log
+    node peer scene seat start story terms text_client world""".split()}
 
 
 class Sample(unittest.TestCase):
@@ -45,8 +49,9 @@ class Sample(unittest.TestCase):
                    also=sum(GUARDS.values(), []))
 
     def test_each_module_of_shared_checks_has_a_bug_in_the_sample(self):
-        shared = ROOT.glob("grader/conclave/language/_[a-z]*.py")
-        self.assertCountEqual([path.name for path in shared], GUARDS)
+        names = {path.name
+                 for path in ROOT.glob("grader/conclave/language/[a-z]*.py")}
+        self.assertCountEqual(names - CLUSTER, GUARDS)
 
     def test_safety_tests_can_keep_all_of_their_seeds(self):
         """Only the second seed of any_damage finds this bug."""

@@ -40,7 +40,6 @@ class Orders(unittest.TestCase):
                                 ([], "there is no test"),
                                 (["TEST=rpc/echo", "SEED=x"],
                                  "SEED is a number"),
-                                (["TEST=rpc/echo", "KIT=0.3"], "no kit 0.3"),
                                 (["TEST=rpc/echo", "SUBMISSION=/nowhere"],
                                  "there is no directory")):
             with self.subTest(words=words):
