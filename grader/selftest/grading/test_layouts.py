@@ -228,5 +228,6 @@ class Layouts(unittest.TestCase):
             runner = Runner(self.home, self.home / "labs", pathlib.Path(run))
             self.assertEqual(runner.build(Scenario("rpc", [])).skeletons, [])
         self.assertIn("link (1).c was left out", report)
-        self.assertIn("FAILED rpc/", report)
+        self.assertIn("rpc/await-event is the first step with a failed test",
+                      report)
         self.assertNotIn("does not build", report)

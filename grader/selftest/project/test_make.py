@@ -206,10 +206,10 @@ class Make(unittest.TestCase):
                              "TMPDIR=/tmp", "ASAN_OPTIONS=", "SHELL=/bin/sh")
         self.assertEqual(self.status, 0, text)
 
-    def test_a_stage_may_be_named_in_capitals(self):
+    def test_a_stage_in_capitals_gets_the_right_spelling(self):
         text = self.make("-n", "node-lease", "STAGES=solution",
                          f"STAGE_LEASE={self.folder}")
-        self.assertIn(f"{self.folder} contains no .c file", text)
+        self.assertIn("did you mean STAGE_lease?", text)
 
     def test_the_labs_that_an_instructor_names_arrive(self):
         tool = self.folder / "python3"

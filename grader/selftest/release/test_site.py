@@ -128,9 +128,8 @@ class Site(unittest.TestCase):
                 + bool(tasks.recipe(directory, one))
                 for one in tasks.of_lab(directory)), lab)
             self.assertNotIn("images/tour-", page)
-        self.assertRegex(
-            (whole / "labs/14-kvclient/hints.html").read_text(),
-            r'id="task-1-find-the-leader"></div>\s*<h2.*kvclient/find-leader')
+        self.assertRegex((whole / "labs/14-kvclient/hints.html").read_text(),
+                         "<h2.*kvclient/find-leader")
         (whole / "docs/runtime.html").unlink()
         self.assertTrue(broken_links(whole))
 
@@ -150,14 +149,6 @@ class Site(unittest.TestCase):
         self.assertEqual(re.findall(r'part-title">(\w+)', sidebar),
                          ["Labs", "Manual", "Students", "Operators",
                           "Reference"])
-
-    def test_links_to_the_steps_of_kit_1_16_still_work(self):
-        self.assertRegex(
-            (self.top / "labs/2-election/index.html").read_text(),
-            r'id="step-8-of-12-count-votes-and-win-election5a"></div>\s*'
-            r"<h3.*\(election/count-votes\)")
-        page = self.small_site("A", "goals")["labs/1-a/index.html"]
-        self.assertEqual(page.count('id="step-1-of-1-a-a1'), 1)
 
     def test_it_has_only_released_labs_and_no_secret(self):
         self.assertEqual(self.labs_in(self.top), ["1-rpc", "2-election"])

@@ -40,7 +40,7 @@ class Trials(Base):
         status, text = self.explore("shrink", "nodes=5", "seed=1")
         lines = text.splitlines()
         self.assertEqual(status, 0)
-        self.assertRegex(lines[0], "^# FAIL seed=1 .*rule=node-ends node=5")
+        self.assertRegex(lines[0], "^# FAIL seed=1 .*rule=restarts node=5")
         self.assertLess(sum(line[0] != "#" for line in lines), 4)
         with tempfile.NamedTemporaryFile("w", suffix=".txt") as file:
             file.write(text)
