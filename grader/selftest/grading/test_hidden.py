@@ -77,7 +77,7 @@ class Seeds(Folder):
             courses = official.with_hidden(HIDDEN, courses)
         path = self.folder / "seeds.json"
         path.write_text(official.publish(secret, NUMBER, courses))
-        published = PublishedSeeds(path, NUMBER)
+        published = PublishedSeeds(path)
         count = 0
         for course in courses:
             for test in course.tests:
@@ -95,13 +95,12 @@ class Seeds(Folder):
 
     def test_bad_files_are_told(self):
         path = self.folder / "seeds.json"
-        path.write_text(json.dumps({"kit": "0.9", "seeds": {"rpc/echo": 1}}))
-        for text, words in ((path.read_text(), "kit 0.9"), ("[]", "not a file of"),
+        for text, words in (("[]", "not a file of"),
                             ("{", "not a file of"),
                             ('{"kit": "1"}', "not a file of")):
             path.write_text(text)
             with self.assertRaises(BadOfficial) as caught:
-                PublishedSeeds(path, NUMBER)
+                PublishedSeeds(path)
             self.assertIn(words, str(caught.exception))
         (self.folder / "secret").write_text("short\n")
         with self.assertRaises(BadOfficial) as caught:
@@ -194,7 +193,6 @@ async def unseen(c):
     def test_what_is_wrong_with_them_is_told(self):
         good = self.MORE
         for more, folder, words in (
-                (good.replace("unseen", "public"), "0-fake", "two tests"),
                 (good.replace('"public"', '"nobody"'), "0-fake", "nobody"),
                 ("x = 1\n", "0-fake", "defines no test"),
                 ("import nothing_like_it\n", "0-fake", "does not load")):

@@ -168,7 +168,7 @@ class Trials(unittest.TestCase):
             "disk", "4-persistence", "await_store_open",
             'if (node_incarnation() > 1) node_fatal("no restart");',
             ["0 clients 3 50", "1000000 powercut"])
-        self.assertRegex(text, "rule=power-cut .* symptom=exit ")
+        self.assertRegex(text, "rule=restarts .* symptom=exit ")
 
     def test_a_deposed_leaders_backup_is_stale(self):
         schedule = ["2000000 partition leader rest"]
