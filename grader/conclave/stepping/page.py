@@ -18,7 +18,7 @@ from typing import Any, Dict, List, Optional, Sequence, Tuple
 from basics.lab_names import name_of
 
 from ..common import switches
-from ..common.failure import GraderError
+from ..common.failure import FAILED, GraderError
 from ..course.results import Grade, LabResult, TestResult, replace_file
 from ..course.spec import SIM, Test
 from ..diagnosis.sources import short_path
@@ -134,9 +134,17 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
                 f" --record-lab {name}" for name in order.record_labs),
             "openings": opening.choose(
                 data, lines, "is_pinned" in (wrong or {}),
-                test.headline.broken in _COMMIT_RULES),
+                _is_about_commit(test, trial.spec)),
             "other_labs": [name_of(folder.name) for folder in recipe.copies
                            if folder.name not in stages]}
+
+
+def _is_about_commit(test: TestResult, spec: Test) -> bool:
+    """A rule about commits is violated, or a test of such a rule fails."""
+    if test.headline.broken:
+        return test.headline.broken in _COMMIT_RULES
+    return test.headline.status == FAILED and not test.headline.waited \
+        and any(rule in _COMMIT_RULES for rule in spec.about + spec.explains)
 
 
 def _stages(order: Order, lab: LabResult, test: TestResult,
