@@ -80,8 +80,9 @@ class Recording(unittest.TestCase):
         self.assertEqual(writers, {line_of(RUN, "snprintf(name")})
 
     def test_static_locals_of_one_name_are_told_apart(self):
-        self.assertEqual(len({name for name, *_ in RUN["variables"]
-                              if name.endswith("::hits")}), 2)
+        self.assertEqual({name for name, *_ in RUN["variables"]
+                          if name.endswith("::hits")},
+                         {"use_libc::hits", "remember::hits"})
 
     def test_a_reply_after_a_sync_leads_to_the_turn_that_decided_it(self):
         reply = next(one for one in RUN["steps"] if one.get("sent")
