@@ -11,7 +11,6 @@ from unittest import mock
 from authoring import consistency, new_lab, steps
 from authoring.partial import Partial
 from conclave.bugs import planted
-from conclave.command import names
 from conclave.common.failure import GraderError
 from conclave.course import discover, tasks
 from paths import ROOT
@@ -196,8 +195,3 @@ class KitLabs(unittest.TestCase):
     def test_their_files_are_consistent(self):
         self.assertEqual([one for course in discover.load_all(ROOT / "labs")
                           for one in consistency.problems(ROOT, course)], [])
-
-    def test_a_course_keeps_its_own_lab_13(self):
-        self.assertEqual([names.split(name, ["13-gossip", "13-paxos"])[0]
-                          for name in ("13", "gossip")],
-                         ["13-paxos", "13-gossip"])

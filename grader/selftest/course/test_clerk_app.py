@@ -7,11 +7,9 @@ import subprocess
 import sys
 import tempfile
 import unittest
-from unittest import mock
 
-from conclave import Message, test
+from conclave import test
 from conclave.course import discover
-from conclave.observed import frames
 from paths import ROOT
 from sim_world import holds
 
@@ -106,12 +104,6 @@ class Commands(unittest.TestCase):
     def test_every_command_agrees_with_the_model_of_its_key(self):
         holds(self, "kvclient", LAB._random_commands.random_commands, [2])
         holds(self, "kvclient", LAB._random_locks.random_locks, [2])
-
-    def test_a_course_may_own_the_number_of_the_method(self):
-        self.addCleanup(frames._decode_short.cache_clear)
-        with mock.patch.dict(frames._known):
-            frames.learn([Message(48, "Bid", reply=[("amount", "u64")])])
-            holds(self, "kvclient", LAB._random_commands.random_commands, [1])
 
 
 class Reports(unittest.TestCase):

@@ -140,7 +140,7 @@ class Classmates(OnServer):
                 ([], 1, None, 128), ([], 1, 96, 8), ([], 2, 96, 4),
                 ([], 8, 50, 1), (["--jobs=1"], 1, None, 1),
                 (["--jobs=8"], 2, None, 4)):
-            with mock.patch.multiple(cpus, _room=lambda: room,
+            with mock.patch.multiple(cpus, room=lambda: room,
                                      tests_at_once=tests, max_workers=3):
                 grade_settings.resolve(options.parse(args),
                                        grade_settings.Code(ROOT))
