@@ -68,8 +68,10 @@ class Steps(unittest.IsolatedAsyncioTestCase):
             self.step.take(message(line))
 
         typed, shown = [], []
-        demo = mock.Mock(sight=Sight([1], None, lambda: 0, []),
+        # The demo's estimate of the time is ahead of the messages.
+        demo = mock.Mock(sight=Sight([1], None, lambda: 900, []),
                          _story_tasks=set())
+        demo.cluster.proxy._offset_error_s = 0.001
         demo.client.requests, demo._traffic.step = [], self.step
         stage = mock.AsyncMock(now_s=lambda: 0, patience_s=lambda: 1,
                                repairs=lambda _: ["heal"],
