@@ -104,8 +104,30 @@ static void blame_replies(struct blame *blame)
 
 /* ---- The value that the wrong reply should have seen -------------------- */
 
-/* The first step whose reply does not fit these states, or NULL. `found` gets
- * the state of its key. */
+static bool touches(const struct lin_op *op, uint32_t key)
+{
+    for (uint32_t i = 0; i < op->step_count; i++)
+        if (op->steps[i].key == key)
+            return true;
+    return false;
+}
+
+/* Whether a write of this key overlaps the wrong operation. */
+static bool is_contested(const struct blame *blame, uint32_t key)
+{
+    for (uint32_t i = 0; i < blame->count; i++) {
+        const struct lin_op *op = blame->items[i].op;
+
+        if (op != blame->wrong && op->return_us >= blame->wrong->call_us &&
+            !op_only_looks(op) && touches(op, key))
+            return true;
+    }
+    return false;
+}
+
+/* The first step whose reply does not fit these states, or NULL. One that an
+ * overlapping write may explain yields to one that none can. `found` gets the
+ * state of its key. */
 static const struct step *first_misfit(const struct blame *blame,
                                        const struct key_state *states,
                                        struct key_state *found)
@@ -114,16 +136,22 @@ static const struct step *first_misfit(const struct blame *blame,
     const struct lin_op *op = blame->wrong;
     struct key_state *after = alloc_new(op->step_count * sizeof(*after));
     const struct step *misfit = NULL;
+    bool is_certain = false;
 
-    for (uint32_t i = 0; i < op->step_count && misfit == NULL; i++) {
+    for (uint32_t i = 0; i < op->step_count && !is_certain; i++) {
         const struct step *step = &op->steps[i];
+        struct key_state state = states[task->slots[step->key]];
 
-        *found = states[task->slots[step->key]];
         for (uint32_t earlier = 0; earlier < i; earlier++)
             if (op->steps[earlier].key == step->key)
-                *found = after[earlier];
-        if (!step_apply(task->values, step, false, true, found, &after[i]))
+                state = after[earlier];
+        if (step_apply(task->values, step, false, true, &state, &after[i]))
+            continue;
+        is_certain = !is_contested(blame, step->key);
+        if (misfit == NULL || is_certain) {
             misfit = step;
+            *found = state;
+        }
     }
     free(after);
     return misfit;
@@ -187,14 +215,6 @@ static uint32_t find_misfit(const struct blame *blame, const struct step **step,
 }
 
 /* ---- The writes behind the values -------------------------------------- */
-
-static bool touches(const struct lin_op *op, uint32_t key)
-{
-    for (uint32_t i = 0; i < op->step_count; i++)
-        if (op->steps[i].key == key)
-            return true;
-    return false;
-}
 
 /* The place of the last write before `end` that gave a key this value, or
  * NOWHERE. */

@@ -239,6 +239,11 @@ class Blame(unittest.TestCase):
                                 "2 40 60 GETM x => b 1"])
         self.assertEqual(found["state"], "b at version 2 or later")
 
+    def test_a_key_that_an_overlapping_write_explains_is_not_blamed(self):
+        found = self.violation(["1 100 200 MSET x 1 y 1 => OK", "1 300 400 DEL y => 1",
+                                "2 500 700 SET x 2 => OK", "1 500 600 MGET x y => 2 1"])
+        self.assertEqual((found["key"], found["state"]), ("y", "nil"))
+
     def test_a_torn_write_is_shown_with_the_read_that_saw_it(self):
         found = self.violation(["1 100 400 MSET x 1 y 1 => OK", "2 200 300 MGET x y => 1 nil"])
         self.assertEqual([one["request"] for one in found["operations"]],
