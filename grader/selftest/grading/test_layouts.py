@@ -228,6 +228,6 @@ class Layouts(unittest.TestCase):
             runner = Runner(self.home, self.home / "labs", pathlib.Path(run))
             self.assertEqual(runner.build(Scenario("rpc", [])).skeletons, [])
         self.assertIn("link (1).c was left out", report)
-        self.assertIn("rpc/await-event is the first step with a failed test",
-                      report)
+        # Tests run in parallel, so any of them may be the first to fail.
+        self.assertIn("Stopped at the first failure", report)
         self.assertNotIn("does not build", report)
