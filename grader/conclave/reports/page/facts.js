@@ -25,12 +25,9 @@ const PURPOSES = {
   Release: "a stopping leader gives up its lease",
   Propose: "asks another group to commit an entry",
   Inquire: "asks whether a coordinator still claims a transaction",
-  Lanes: "checks that another node understands numbered transaction lanes",
-  Kit: "asks which nodes understand the newest kinds of log entry",
 };
 /* Messages of the given code, and keepalives. */
-const KIT_KINDS = ["PreVote", "History", "Recall", "TimeoutNow", "Release", "Lanes",
-  "Kit", KEEPALIVE];
+const KIT_KINDS = ["PreVote", "History", "Recall", "TimeoutNow", "Release", KEEPALIVE];
 const listedKinds = new Set();
 
 function showKitMessages(isShown) {

@@ -46,7 +46,7 @@ const KNOWN = { RequestVote: "vote", AppendEntries: "append",
   InstallSnapshot: "snapshot", [KEEPALIVE]: "alive",
   /* Kinds share a colour only if no lab uses both. */
   PreVote: "m0", History: "m1", Recall: "m2", TimeoutNow: "m3", Release: "m4",
-  Propose: "m5", Inquire: "m6", Lanes: "m7", health: "m8",
+  Propose: "m5", Inquire: "m6", health: "m8",
   LocalRead: "m0", LocalWrite: "m5", Heartbeat: "m0", View: "m1", Change: "vote",
   Join: "m3", Execute: "m5", Update: "append" };
 const OTHERS = []; /* in the order in which they were asked for */
