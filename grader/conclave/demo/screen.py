@@ -11,7 +11,7 @@ from typing import Dict, List, Optional, Sequence
 
 from ..observed.frames import method_name
 from ..reports.lanes import Faults
-from .faults import Fault, in_force
+from .faults import Fault, clauses, in_force
 from .lab import Column
 from .overview import Overview
 from .watch import Health
@@ -168,7 +168,8 @@ def _row(columns: Sequence[Column], cells: Sequence[str], width: Optional[int]) 
     for column, cell in zip(columns, cells):
         parts.append(cell.ljust(column.width) if column in _WORDS
                      else cell.rjust(column.width))
-    return "  ".join(parts).rstrip()[:width]
+    row = "  ".join(parts).rstrip()
+    return row if width is None or len(row) <= width else row[:width - 1] + "…"
 
 
 def _compact(scene: Scene, width: int) -> str:
@@ -183,17 +184,23 @@ def _compact(scene: Scene, width: int) -> str:
 
 
 def view(scene: Scene, width: int, height: int, paint: Paint) -> List[str]:
-    """The lines above what is typed, for a terminal of some size."""
-    rows = len(scene.ids) + 1     # of the table
+    """The lines above what is typed, for a terminal of some size. Faults that
+    the table cuts off are listed in full below it."""
     if height < _LEAST_ROOM + 1:
         return []
-    if height < rows + _LEAST_ROOM or width < LEAST_WIDTH:
-        return [_compact(scene, width)]
-    if height < rows + 3 + _FULL_ROOM:
-        return table(scene, width, paint)
-    lines = [paint("title", scene.title[:width]), *table(scene, width, paint)]
+    sentence = " ".join(clauses(scene.in_force()))
+    faults = fold(sentence, width) if sentence else []
+    rows = table(scene, width, paint)
+    if rows != table(scene, width, paint, is_whole=True):
+        rows += faults
+    if height < len(rows) + _LEAST_ROOM or width < LEAST_WIDTH:
+        has_room = height >= 1 + len(faults) + _LEAST_ROOM
+        return [_compact(scene, width), *(faults if has_room else ())]
+    if height < len(rows) + 3 + _FULL_ROOM:
+        return rows
+    lines = [paint("title", scene.title[:width]), *rows]
     more = _panels_in_a_row(scene, width, paint)
-    if height >= rows + 3 + len(more) + _FULL_ROOM:
+    if height >= len(rows) + 3 + len(more) + _FULL_ROOM:
         lines += more
     # A part of an address is of no use.
     hints = scene.page and f"in a browser: {scene.page}", scene.page, ""

@@ -179,6 +179,16 @@ class Pairs(unittest.IsolatedAsyncioTestCase):
             sorted(fault.text for fault in scene.in_force()
                    if fault.kind != faults.DISK))
         self.assertLessEqual(len(cluster.bands()), 2)
+        self.check_live_view(scene)
+
+    def check_live_view(self, scene):
+        """It has each node's whole row, or else all faults in a sentence."""
+        paint = screen.Paint(False)
+        for width, height in (120, 30), (50, 30), (33, 30), (50, 8):
+            lines = screen.view(scene, width, height, paint)
+            if not set(screen.table(scene, width, paint, True)) <= set(lines):
+                for fault in scene.in_force():
+                    self.assertIn(fault.text, " ".join(lines))
 
     async def test_each_pair_on_one_node_and_on_two(self):
         pairs = itertools.product(CASES, CASES, (2, 3))
