@@ -1,6 +1,7 @@
 """A lab's tags and timeline say what the nodes have reported."""
 
 import copy
+import itertools
 import json
 import pathlib
 import random
@@ -86,6 +87,27 @@ class Drawing(unittest.TestCase):
     def test_an_arrow_between_close_boxes_keeps_its_direction(self):
         start, end = picture._arrow((1, 2), {1: 0, 2: 130}, 120 + 118j)
         self.assertLess(start.real, end.real)
+
+    def test_a_faults_badge_covers_no_cross(self):
+        for count in range(2, 7):  # Seven boxes leave less room than a cross.
+            view = tagged_view(count, [], None)
+            for node in view["nodes"]:
+                node["badge"] = "delay +150 ms"
+            view["messages"] = [
+                dict(link=link, kind="Other", label="", fate="lost",
+                     late=False, mark="")
+                for link in itertools.permutations(range(1, count + 1), 2)]
+            ring = "".join(picture._ring(view))
+            badges = re.findall(r'"badge fault" x="(\d+)" y="(\d+)" '
+                                r'width="(\d+)" height="(\d+)"', ring)
+            tips = re.findall(r'tip lost" d="M(\d+) (\d+)L(\d+) (\d+)', ring)
+            self.assertEqual((len(badges), len(tips)),
+                             (count, 2 * len(view["messages"])))
+            for badge, tip in itertools.product(badges, tips):
+                left, top, width, height = map(int, badge)
+                for x, y in tip[:2], tip[2:]:
+                    self.assertFalse(left < int(x) < left + width
+                                     and top < int(y) < top + height, count)
 
     def test_the_manuals_example(self):
         page = (ROOT / "docs/writing-labs.md").read_text()
