@@ -9,7 +9,7 @@ from typing import Awaitable, Callable, Dict, List, Sequence
 from ..common.sides import split_sides
 from ..language.world import set_words
 from ..observed.frames import known_messages
-from ..reports.lanes import Link
+from ..reports.lanes import Link, links_text
 from . import faults
 from .cluster import DemoCluster
 from .lab import LabDemo
@@ -186,7 +186,7 @@ class Breaker:
         text = " | ".join(map(listed, sides))
         await self._order(f"partition {text}", ["partition", *set_words(sides)])
         if ended:
-            self._say(f"this ends the cut of {faults.links_text(ended)}")
+            self._say(f"this ends the cut of {links_text(ended)}")
         self._say(f"the network is partitioned: {text}; `heal` undoes it")
 
     async def _isolate(self, words: List[str]) -> None:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Collection, Dict, List, Mapping, Sequence
 
 from ..observed.frames import method_name
-from ..reports.lanes import Faults, Link
+from ..reports.lanes import Faults, Link, links_text
 from .words import listed
 
 CUT, DELAY, DROPS, DISK = "cut", "delay", "drops", "disk"
@@ -85,17 +85,6 @@ def sides_text(network: Faults) -> str:
     """Such as "2 | 3 | 1 4 5"."""
     return " | ".join(listed(sorted(side))
                       for side in sorted(network.sides(), key=len))
-
-
-def links_text(links: Collection[Link]) -> str:
-    """Such as "1 ↔ 2, 4 → 2"."""
-    names = []
-    for sender, receiver in sorted(links):
-        if (receiver, sender) not in links:
-            names.append(f"{sender} → {receiver}")
-        elif sender < receiver:
-            names.append(f"{sender} ↔ {receiver}")
-    return ", ".join(names)
 
 
 def at(faults: Sequence[Fault], nodes: Collection[int]) -> List[Fault]:

@@ -11,8 +11,8 @@ no part. The timeline page draws it.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import (Dict, FrozenSet, Iterable, List, Optional, Sequence, Set,
-                    Tuple)
+from typing import (Collection, Dict, FrozenSet, Iterable, List, Optional,
+                    Sequence, Set, Tuple)
 
 from ..observed.frames import Frame, Method, method_name
 
@@ -235,10 +235,15 @@ def name_band(band: Band, ids: Sequence[int]) -> str:
             return f"{band.fault}, all to {node}"
         if len(links) == others > 1 and all(a == node for a, _ in links):
             return f"{band.fault}, all from {node}"
+    return f"{band.fault} {links_text(links)}"
+
+
+def links_text(links: Collection[Link]) -> str:
+    """Such as "1 ↔ 2, 4 → 2"."""
     names = []
     for a, b in sorted(links):
         if (b, a) not in links:
             names.append(f"{a} → {b}")
         elif a < b:
             names.append(f"{a} ↔ {b}")
-    return f"{band.fault} {', '.join(names)}"
+    return ", ".join(names)

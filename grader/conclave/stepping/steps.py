@@ -12,6 +12,7 @@ import bisect
 import json
 import pathlib
 from dataclasses import dataclass
+from itertools import chain
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from ..worlds.replay import Reason, Replay
@@ -67,8 +68,8 @@ def record(request: Request) -> Dict[str, Any]:
         raise NotRecorded("no node had started by that time")
     last = max(focus, bisect.bisect_right(times, request.end_us))
     links = [_step_at(upcalls, one) for one in request.linked]
-    senders = [number for reply in reversed(request.replies)
-               for number in _possible_senders(upcalls, reply)]
+    senders = {reply: _possible_senders(upcalls, reply)
+               for reply in reversed(request.replies)}
 
     def run(details: Dict[int, int], mark: int, end: int,
             asks_raft: bool) -> Recording:
@@ -86,15 +87,16 @@ def record(request: Request) -> Dict[str, Any]:
             named += [one.number for one in survey.steps
                       if one.copy and one.time_us == times[focus - 1]]
         for share in 1, 0.5, 0.2, 0.05:
-            choice = window.choose(survey, request.program, focus,
-                                   senders + named + links[::-1], share)
+            choice = window.choose(
+                survey, request.program, focus,
+                chain(*senders.values(), named, reversed(links)), share)
             end = max(choice.details)
             detailed = run(choice.details, choice.first - 1, end, asks_raft)
             if not detailed.repeats(graded, end):
                 break
             data = Encoder(request.program, survey, detailed).data(choice)
             if len(json.dumps(data, separators=(",", ":"))) <= MAX_BYTES:
-                replies = [_reply_line(data["steps"], reply)
+                replies = [_reply_line(data["steps"], reply, senders[reply])
                            for reply in request.replies]
                 if replies and replies[-1] and why != "asked":
                     focus, why = replies[-1][0], "reply"
@@ -112,13 +114,11 @@ def _possible_senders(upcalls: Sequence[Step], reply: Reply) -> List[int]:
     return numbers[::-1][:_REPLY_STEPS]
 
 
-def _reply_line(steps: Sequence[Dict[str, Any]],
-                reply: Reply) -> Optional[Tuple[int, int]]:
+def _reply_line(steps: Sequence[Dict[str, Any]], reply: Reply,
+                senders: Sequence[int]) -> Optional[Tuple[int, int]]:
     """The step that sent a reply, and the position of its line; None if that
     is not recorded."""
-    own = [one for one in steps if one["node"] == reply.node
-           and one["time"] <= reply.time_us and not one.get("copy")]
-    for step in reversed(own[-_REPLY_STEPS:]):
+    for step in reversed([one for one in steps if one["n"] in senders]):
         for connection, position in reversed(step.get("answers", ())):
             if connection == reply.connection:
                 return step["n"], position
