@@ -21,7 +21,10 @@ SAMPLE = (("late-reply-written", "rpc/late_reply"),
           ("any-node-reads", "kv/swarm"),
           ("retry-applied-twice", "kv/failover"),
           ("paxos-ballot-keeps-rivals-id", "paxos/outbid"))
-DIAGNOSIS = "cause", "exited", "noticed", "waiting", "location", "suspects"
+FIELDS = ("expected", "actual", "cause", "exited", "noticed", "waiting",
+          "location", "suspects", "measured", "note", "hint", "also", "disk",
+          "state")
+STAMP = re.compile(r"^ *[\d.]+ +n\d+ +t\d+ ")  # of a log line
 
 
 def every_bug():
@@ -31,23 +34,27 @@ def every_bug():
             yield bug.name, bug.caught_by[0], path
 
 
-def last_fields(output):
-    """The lines of each field of the explanation that ends a report."""
-    block = re.split(r"(?m)^(?:FAILED|CRASHED|TIMEOUT) \S+/", output)[-1]
+def fields_after(heading, output):
+    """The lines of each field below the last such heading."""
+    _, *blocks = re.split(rf"(?m)^{heading} \S+/.*\n", output)
     fields, label = {}, None
-    for line in block.splitlines()[1:]:
-        field = re.match(r"  (\S.{8}| {9}) (.*)", line)
-        if field and not field[2].lstrip().startswith("..."):
+    for line in "".join(blocks[-1:]).partition("\n\n")[0].splitlines():
+        if field := re.match(r"  (\S.{8}| {9}) (.*)", line):
             label = field[1].strip() or label
-            fields.setdefault(label, []).append(field[2])
+            if not field[2].lstrip().startswith("..."):
+                fields.setdefault(label, []).append(field[2])
     return fields
 
 
+def last_fields(output):
+    """The details have each field that did not fit on the last screen."""
+    return {**fields_after("(?:FAILED|CRASHED|TIMEOUT)", output),
+            **fields_after("Details of", output)}
+
+
 def words(text):
-    """Without what only fits a text to the terminal."""
-    text = re.sub(r"\S*<\d+ more characters>\S*|; from character .*"
-                  r"|; the last operations that got .*", "", text)
-    return re.findall(r"\w+", re.sub(r"\(at .*? in \w+\)|\S*/", "", text))
+    """Without the directories, which the terminal may shorten."""
+    return re.findall(r"\w+", re.sub(r"\S*/", "", text))
 
 
 class FailurePage(unittest.TestCase):
@@ -58,16 +65,20 @@ class FailurePage(unittest.TestCase):
 
     def check_fields(self, fields, page):
         report = {**dict(page["report"]), "actual": page["test"]["observed"],
-                  "expected": page["test"]["expected"]}
-        for label in "expected", "actual", *DIAGNOSIS:
-            shown = report.get(label, "")
-            if label == "cause":  # It starts with a crash after the failure.
-                shown = f"{report['actual']} {shown}"
-            self.check_in_order(" ".join(fields.get(label, ())), shown)
-        printed = [re.sub(r"^ *[\d.]+ +n\d+ +t\d+ ", "", line)
-                   for line in fields.get("your log", ())]
-        self.check_in_order(" ".join(printed),
-                            " ".join(text for _, _, text in page["logs"]))
+                  "expected": page["test"]["expected"], "state": page["state"]}
+        for label in FIELDS:
+            self.check_in_order(" ".join(fields.get(label, ())),
+                                report.get(label, ""))
+        self.check_log(fields.get("your log", ()), page["logs"])
+        for node in (one["id"] for one in page["nodes"]):
+            self.check_log(filter(STAMP.match, fields.get(f"node {node}", ())),
+                           [row for row in page["logs"] if row[1] == node])
+        if "replies" in fields:
+            self.check_bars(fields["replies"], page)
+
+    def check_log(self, lines, rows):
+        self.check_in_order(" ".join(STAMP.sub("", line) for line in lines),
+                            " ".join(text for _, _, text in rows))
 
     def check_bars(self, rows, page):
         bars = page["contradiction"]["bars"]
@@ -75,6 +86,7 @@ class FailurePage(unittest.TestCase):
         operations = {row[5]: row for row in page["operations"]}
         for row, bar in zip(rows, bars):
             self.assertIn(bar["text"], row)
+            self.assertIn(f"node {bar['node']} ", row)
             if not bar["is_open"] and bar["attempt"] in operations:
                 node, _, ended, *_ = operations[bar["attempt"]]
                 self.assertEqual((node, ended),
@@ -99,8 +111,6 @@ class FailurePage(unittest.TestCase):
             return set()
         fields = last_fields(output)
         self.check_fields(fields, page)
-        if "replies" in fields:
-            self.check_bars(fields["replies"], page)
         return set(fields)
 
     def test_the_page_has_what_the_terminal_has(self):

@@ -124,7 +124,7 @@ export function showLeads() {
   const section = (title, rows) => rows.length ? [make("h3", "", title), ...rows] : [];
   byId("leads").append(
     ...DATA.report.flatMap(([label, text]) => section(label, text.split("\n").map((line) =>
-      make("p", label === "hint" ? "" : "mono", ...withLinks(line))))),
+      make("p", ["hint", "note", "also"].includes(label) ? "" : "mono", ...withLinks(line))))),
     ...section(`History of ${DATA.subject}`, DATA.history.map(([time, node, text], at) => make("p", "event",
       link(when(time), () => goToTime(time, node, "This event", STEP_OF.get(RUN.links[at]))),
       `  ${text}`))),
