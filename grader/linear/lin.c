@@ -40,7 +40,6 @@ void lin_free(struct lin *lin)
     free(lin->groups);
     free(lin->slots);
     free(lin->ops);
-    free(lin->violation.culprits);
     free(lin->violation.state);
     free(lin);
 }
@@ -207,9 +206,13 @@ enum lin_verdict lin_check(struct lin *lin, uint64_t steps_max)
     return verdict;
 }
 
-const struct lin_violation *lin_violation(const struct lin *lin)
+struct lin_wrong lin_wrong(const struct lin *lin)
 {
-    return &lin->violation;
+    const struct lin_violation *violation = &lin->violation;
+    const struct lin_op *op = violation->culprits[violation->count - 1].op;
+
+    return (struct lin_wrong){op->client, op->return_us, op->request,
+                              op->reply};
 }
 
 uint32_t lin_count(const struct lin *lin)

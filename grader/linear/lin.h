@@ -65,26 +65,12 @@ struct lin_call {
     size_t answer_count;            /* words in it */
 };
 
-/* An operation that takes part in a violation. */
-struct lin_culprit {
-    uint32_t number;     /* from 0, in the order in which they were added */
+/* The first reply that no order explains. Its texts live as long as the history. */
+struct lin_wrong {
     int client;          /* as in its lin_call */
-    uint64_t call_us;    /* the same */
-    uint64_t return_us;  /* LIN_NEVER: it had no reply before the wrong one */
-    const char *request; /* for people: SET x 4 */
-    const char *reply;   /* the same: OK; "" if it had none */
-};
-
-/* Why a history is not linearizable. */
-struct lin_violation {
-    /* The last one has the first reply that no order explains. The others are in
-     * an order in which they can have taken effect. */
-    struct lin_culprit *culprits;
-    uint32_t count;      /* of them: at most ten */
-    struct lin_word key; /* about which that reply is wrong */
-    char *state;         /* for people: the key's value there; NULL: unknown */
-    uint32_t total;      /* operations on that key and those connected to it */
-    uint32_t key_count;  /* of those keys */
+    uint64_t return_us;  /* the same */
+    const char *request; /* for people: GET x */
+    const char *reply;   /* the same: 4 */
 };
 
 struct lin;
@@ -101,10 +87,9 @@ int lin_add(struct lin *lin, const struct lin_call *call);
 /* The verdict, found in at most that many steps for each group of keys. */
 enum lin_verdict lin_check(struct lin *lin, uint64_t steps_max);
 
-/* After LIN_BAD: why. It lives as long as `lin`. */
-const struct lin_violation *lin_violation(const struct lin *lin);
-
-/* These print it: in lines for people, or as JSON without a line break. */
+/* After LIN_BAD: the wrong reply. The others print it with the operations that
+ * contradict it: in lines for people, or as JSON without a line break. */
+struct lin_wrong lin_wrong(const struct lin *lin);
 void lin_print(const struct lin *lin, FILE *text);
 void lin_print_json(const struct lin *lin, FILE *out);
 

@@ -15,7 +15,6 @@
 
 #define TRIAL_STEPS 20000  /* of a search that leaves out replies */
 #define ALL_STEPS   400000 /* of all of them together */
-#define MAX_BLAMED  10     /* operations, with the wrong one */
 #define NOWHERE     UINT32_MAX
 
 struct blame {
@@ -311,19 +310,16 @@ static void blame_writes(struct blame *blame, uint32_t key, uint32_t value,
 
 /* ---- The result --------------------------------------------------------- */
 
+/* Overlapping appends or increments can hide a lost one for many replies. The
+ * first culprit shows where that began, and the last ones show how it ended. */
 static void add_culprit(struct lin_violation *violation,
                         const struct search_item *item)
 {
-    const struct lin_op *op = item->op;
-    bool is_open = item->return_us == LIN_NEVER;
+    struct search_item *second = &violation->culprits[1];
 
-    *ALLOC_APPEND(violation->culprits, violation->count) = (struct lin_culprit){
-        .number = op->number,
-        .client = op->client,
-        .call_us = op->call_us,
-        .return_us = item->return_us,
-        .request = op->request,
-        .reply = is_open ? "" : op->reply};
+    if (violation->count == MAX_BLAMED)
+        memmove(second, second + 1, (--violation->count - 1) * sizeof(*second));
+    violation->culprits[violation->count++] = *item;
 }
 
 static void list_culprits(struct blame *blame, struct lin_violation *violation)
@@ -341,24 +337,11 @@ static void list_culprits(struct blame *blame, struct lin_violation *violation)
             add_culprit(violation, &item);
         *blamed(blame, item.op) = false;
     }
-    for (uint32_t i = 0; i < blame->count;
-         i++) /* those that are not in the order */
+    /* Those that are not in the order. */
+    for (uint32_t i = 0; i < blame->count; i++)
         if (*blamed(blame, blame->items[i].op))
             add_culprit(violation, &blame->items[i]);
     add_culprit(violation, &cut->replies[cut->good]);
-}
-
-/* Overlapping appends or increments can hide a lost one for many replies. The
- * first culprit shows where that began, and the last ones show how it ended. */
-static void drop_middle(struct lin_violation *violation)
-{
-    struct lin_culprit *second = &violation->culprits[1];
-
-    if (violation->count <= MAX_BLAMED)
-        return;
-    memmove(second, second + (violation->count - MAX_BLAMED),
-            (MAX_BLAMED - 1) * sizeof(*second));
-    violation->count = MAX_BLAMED;
 }
 
 void blame_find(struct lin *lin, const struct search_task *task,
@@ -387,7 +370,8 @@ void blame_find(struct lin *lin, const struct search_task *task,
         violation->state = text_of_state(lin, misfit, &state);
     }
     list_culprits(&blame, violation);
-    drop_middle(violation);
+    if (lin->padding != '\0')
+        text_add_lengths(lin);
     cut_free(&blame.cut);
     free(blame.items);
     free(blame.is_blamed);

@@ -7,6 +7,20 @@
 
 #include "lin_search.h"
 
+#define MAX_BLAMED 10 /* operations, with the wrong one */
+
+/* Why a history is not linearizable. */
+struct lin_violation {
+    /* The last one has the wrong reply. The others are in an order in which they
+     * can have taken effect; a reply after the wrong one is LIN_NEVER here. */
+    struct search_item culprits[MAX_BLAMED];
+    uint32_t count;      /* of them */
+    struct lin_word key; /* about which that reply is wrong */
+    char *state;         /* for people: the key's value there; NULL: unknown */
+    uint32_t total;      /* operations on that key and those connected to it */
+    uint32_t key_count;  /* of those keys */
+};
+
 struct lin {
     struct values values; /* strings stored */
     struct values keys;   /* names of keys, numbered from 1 */
@@ -31,6 +45,10 @@ char *text_of_words(const struct lin *lin, const struct lin_word *words,
 /* The same for a key's state, with the details that a step's reply depends on. */
 char *text_of_state(const struct lin *lin, const struct step *step,
                     const struct key_state *state);
+
+/* An APPEND replies with a length, which includes any hidden padding. So if one
+ * is among the culprits, the texts of all their writes get their lengths. */
+void text_add_lengths(struct lin *lin);
 
 /* The number of a key that a request names. */
 uint32_t lin_key(struct lin *lin, const struct lin_word *word);

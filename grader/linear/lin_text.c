@@ -133,24 +133,61 @@ char *text_of_state(const struct lin *lin, const struct step *step,
     return joined;
 }
 
+static void add_length(const struct lin *lin, struct lin_op *op)
+{
+    const struct step *step = op->steps;
+    const struct value *value = &lin->values.all[step->value];
+    char *old = op->request;
+    size_t len;
+
+    if (step->value != VALUE_NONE && value->len_bytes > 0 &&
+        value->bytes != NULL &&
+        value->bytes[value->len_bytes - 1] == lin->padding) {
+        FILE *text = alloc_text(&op->request, &len);
+
+        fprintf(text, "%s (%" PRIu64 " bytes)", old, value->len_bytes);
+        fclose(text);
+        free(old);
+    }
+    if (step->kind == STEP_APPEND && op->reply != NULL) {
+        free(op->reply);
+        FILE *text = alloc_text(&op->reply, &len);
+
+        fprintf(text, "length %" PRId64, step->seen_number);
+        fclose(text);
+    }
+}
+
+void text_add_lengths(struct lin *lin)
+{
+    const struct lin_violation *violation = &lin->violation;
+    bool has_append = false;
+
+    for (uint32_t i = 0; i < violation->count; i++)
+        has_append |= violation->culprits[i].op->steps->kind == STEP_APPEND;
+    for (uint32_t i = 0; has_append && i < violation->count; i++)
+        add_length(lin, &lin->ops[violation->culprits[i].op - lin->ops]);
+}
+
 /* ---- For people -------------------------------------------------------- */
 
-static void put_row(FILE *text, const struct lin_culprit *culprit)
+static void put_row(FILE *text, const struct search_item *culprit)
 {
-    fprintf(text, "  client %-3d %10.6f s ", culprit->client,
-            (double)culprit->call_us / 1e6);
+    const struct lin_op *op = culprit->op;
+
+    fprintf(text, "  client %-3d %10.6f s ", op->client,
+            (double)op->call_us / 1e6);
     if (culprit->return_us == LIN_NEVER)
-        fprintf(text, "%12s  %s (no reply)\n", "-", culprit->request);
+        fprintf(text, "%12s  %s (no reply)\n", "-", op->request);
     else
-        fprintf(text, "%10.6f s  %s => %s\n", (double)culprit->return_us / 1e6,
-                culprit->request, culprit->reply);
+        fprintf(text, "%10.6f s  %s => %s\n", (double)op->return_us / 1e6,
+                op->request, op->reply);
 }
 
 void lin_print(const struct lin *lin, FILE *text)
 {
     const struct lin_violation *violation = &lin->violation;
-    const struct lin_culprit *wrong =
-        &violation->culprits[violation->count - 1];
+    struct lin_wrong wrong = lin_wrong(lin);
     char *key = text_of_words(lin, &violation->key, 1);
 
     fprintf(text,
@@ -163,8 +200,8 @@ void lin_print(const struct lin *lin, FILE *text)
     fprintf(text,
             "The history is linearizable until client %d's %s => %s, which "
             "returned at %.6f s.\n",
-            wrong->client, wrong->request, wrong->reply,
-            (double)wrong->return_us / 1e6);
+            wrong.client, wrong.request, wrong.reply,
+            (double)wrong.return_us / 1e6);
     if (violation->state != NULL)
         fprintf(text, "That reply is impossible, because %s is %s.\n", key,
                 violation->state);
@@ -195,15 +232,16 @@ void lin_print_json(const struct lin *lin, FILE *out)
     put_string(out, "state", violation->state != NULL ? violation->state : "");
     fputs("\"operations\": [", out);
     for (uint32_t i = 0; i < violation->count; i++) {
-        const struct lin_culprit *culprit = &violation->culprits[i];
+        const struct lin_op *op = violation->culprits[i].op;
+        bool is_open = violation->culprits[i].return_us == LIN_NEVER;
 
         fprintf(out, "%s{\"number\": %u, \"client\": %d, ", i > 0 ? ", " : "",
-                culprit->number, culprit->client);
-        put_string(out, "request", culprit->request);
-        put_string(out, "reply", culprit->reply);
-        fprintf(out, "\"call_us\": %" PRIu64, culprit->call_us);
-        if (culprit->return_us != LIN_NEVER)
-            fprintf(out, ", \"return_us\": %" PRIu64, culprit->return_us);
+                op->number, op->client);
+        put_string(out, "request", op->request);
+        put_string(out, "reply", is_open ? "" : op->reply);
+        fprintf(out, "\"call_us\": %" PRIu64, op->call_us);
+        if (!is_open)
+            fprintf(out, ", \"return_us\": %" PRIu64, op->return_us);
         fputc('}', out);
     }
     fputs("]}", out);

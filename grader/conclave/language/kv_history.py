@@ -55,6 +55,7 @@ class Operation:
     reply: Any = None
     refused: bool = False       # it was not done, the node said
     attempt: int = 0            # the number of the command that got the reply
+    node: Optional[int] = None  # that was asked last
 
 
 class History:
@@ -72,12 +73,11 @@ class History:
 
     def done(self, one: Operation, reply: Any) -> None:
         """It has its answer, error or not: the last one that this task has read."""
-        word = kind_of(reply)
+        word, one.attempt = kind_of(reply), last_answered.get()
         if word in NOT_DONE:
             one.refused = True
         elif word not in UNKNOWN:
-            one.return_us = self._note_us()
-            one.reply, one.attempt = reply, last_answered.get()
+            one.return_us, one.reply = self._note_us(), reply
 
     def _note_us(self) -> int:
         """The time of a note: now, but later than the one before."""
@@ -128,7 +128,7 @@ class History:
             blamed.append(Blamed(
                 one["request"], one["reply"], one["call_us"] + late_us,
                 one["return_us"] + late_us if "return_us" in one else None,
-                checked[one["number"]].attempt))
+                checked[one["number"]].attempt, checked[one["number"]].node))
         return replace(Contradiction.from_checker(answer["violation"]), operations=tuple(blamed))
 
 

@@ -7,6 +7,7 @@ import pathlib
 import tempfile
 import types
 import unittest
+from unittest import mock
 
 from paths import ROOT
 
@@ -130,6 +131,25 @@ class Judged(unittest.TestCase):
         self.assertEqual([row.partition(" s ")[2].strip() for row in found.rows()], [
             "[-]          SET x 1 -> OK", "[-]      SET x 2 -> OK",
             "[-]  GET x -> 1  <-- wrong: x is 2"])
+
+    def test_a_write_without_a_reply_names_the_node_that_was_asked(self):
+        async def cmd(node, name, *words, timeout_s):
+            return await asyncio.Future() if name == "SET" else values.pop()
+
+        async def ask():
+            c = mock.Mock(nodes=[1, 2], cmd=cmd)
+            c.kv = Store(c)
+            client = c.kv.client()
+            write = asyncio.ensure_future(client.ask(2, "SET", "x", "1"))
+            await asyncio.sleep(0)
+            for _ in range(2):
+                await client.ask(1, "GET", "x")
+            write.cancel()
+            return c.kv.history
+
+        values = [None, b"1"]
+        self.assertRegex(asyncio.run(ask()).judge(CHECK).rows()[0],
+                         r"node 2  \[-+> +SET x 1 -> no reply$")
 
     def test_a_reply_that_only_a_rule_rejects_is_not_called_wrong(self):
         row, = Contradiction((Blamed("GET x", "1", 10, 20),)).rows()

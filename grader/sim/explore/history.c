@@ -31,8 +31,8 @@ struct said {
     const char *word;      /* its name */
     char key[MAX_KEY];     /* of which key; MGET: of the first */
     char value[MAX_VALUE]; /* ""; or what is written */
-    uint64_t call_us;      /* when it was said */
-    bool is_open;          /* it may yet take effect */
+    struct history_call call;
+    bool is_open; /* it may yet take effect */
 };
 
 struct history {
@@ -93,6 +93,12 @@ uint64_t history_now_us(struct history *history)
 
     history->last_us = now > history->last_us ? now : history->last_us + 1;
     return history->last_us;
+}
+
+struct history_call history_begin(struct history *history)
+{
+    return (struct history_call){history_now_us(history),
+                                 load_said_attempt(history->load)};
 }
 
 /* ---- Commands ---------------------------------------------------------- */
@@ -228,7 +234,7 @@ static size_t say(void *arg, uint64_t number, uint8_t *bytes)
     size_t count = words_of(said, others, words);
     size_t used = 0;
 
-    said->call_us = history_now_us(history);
+    said->call = history_begin(history);
     said->is_open = true;
     if (!is_word(said, "MULTI"))
         return talk_put_command(words, count, bytes);
@@ -251,20 +257,24 @@ static uint32_t queued(const void *arg, uint64_t number)
 static void print(const void *arg, uint64_t number, char text[TALK_MAX_TEXT])
 {
     const struct history *history = arg;
+    const struct said *said = &history->said[number - 1];
     char others[2][MAX_KEY];
     const char *words[MAX_WORDS];
-    size_t count = words_of(&history->said[number - 1], others, words);
+    size_t count = words_of(said, others, words);
     size_t used = 0;
 
     for (size_t i = 0; i < count && used < TALK_MAX_TEXT; i++)
         used += (size_t)snprintf(text + used, TALK_MAX_TEXT - used, "%s%.*s",
                                  i > 0 ? " " : "", (int)strcspn(words[i], "."),
                                  words[i]);
+    if (is_word(said, "APPEND") && strchr(said->value, PADDING) != NULL)
+        snprintf(text + used, TALK_MAX_TEXT - used, " (%zu bytes)",
+                 strlen(said->value));
 }
 
 /* ---- Answers ----------------------------------------------------------- */
 
-bool history_record(struct history *history, uint64_t call_us,
+bool history_record(struct history *history, struct history_call call,
                     const char *const words[], size_t count,
                     const struct reply *reply)
 {
@@ -272,7 +282,6 @@ bool history_record(struct history *history, uint64_t call_us,
     struct lin_word request[MAX_WORDS];
     struct lin_word answer[2 * REPLY_WORDS];
     size_t told = 0;
-    int client = reply != NULL ? (int)load_heard_attempt(history->load) : 0;
 
     for (size_t i = 0; i < count; i++)
         request[i] = words[i] != NULL
@@ -286,8 +295,8 @@ bool history_record(struct history *history, uint64_t call_us,
             reply->words[i].bytes, reply->words[i].len,
             reply->words[i].type == '_' ? LIN_NIL : LIN_TEXT};
     }
-    return lin_add(history->lin, &(struct lin_call){.client = client,
-                                                    .call_us = call_us,
+    return lin_add(history->lin, &(struct lin_call){.client = (int)call.attempt,
+                                                    .call_us = call.at_us,
                                                     .return_us = return_us,
                                                     .request = request,
                                                     .request_count = count,
@@ -317,7 +326,7 @@ static bool add(struct history *history, uint64_t number,
     const char *words[MAX_WORDS];
     size_t count = words_of(said, others, words);
 
-    return history_record(history, said->call_us, words, count, reply);
+    return history_record(history, said->call, words, count, reply);
 }
 
 static bool hear(void *arg, int node, uint64_t number,
@@ -363,9 +372,7 @@ void history_ask_all(char *text, size_t size_bytes)
 
 static void take_violation(struct history *history)
 {
-    const struct lin_violation *violation = lin_violation(history->lin);
-    const struct lin_culprit *wrong =
-        &violation->culprits[violation->count - 1];
+    struct lin_wrong wrong = lin_wrong(history->lin);
     size_t len;
     FILE *json = alloc_text(&history->contradiction, &len);
 
@@ -373,9 +380,9 @@ static void take_violation(struct history *history)
     fclose(json);
     snprintf(history->why, sizeof(history->why),
              "no order of the operations explains that %s returned %s",
-             wrong->request, wrong->reply);
-    history->wrong = (struct wrong_reply){wrong->return_us,
-                                          (uint64_t)wrong->client, history->why,
+             wrong.request, wrong.reply);
+    history->wrong = (struct wrong_reply){wrong.return_us,
+                                          (uint64_t)wrong.client, history->why,
                                           history->contradiction};
 }
 

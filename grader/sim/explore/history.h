@@ -34,9 +34,18 @@ void history_ask_all(char *text, size_t size_bytes);
 /* A time for a call or a reply. It is later than all that were returned before. */
 uint64_t history_now_us(struct history *history);
 
+/* When a command was said last, and as which attempt of the load. */
+struct history_call {
+    uint64_t at_us;
+    uint64_t attempt;
+};
+
+/* For the command that the talk says now. */
+struct history_call history_begin(struct history *history);
+
 /* Adds a command whose reply has just arrived, or (NULL) never will. A NULL word
  * is nil. Returns false if that command never has such a reply. */
-bool history_record(struct history *history, uint64_t call_us,
+bool history_record(struct history *history, struct history_call call,
                     const char *const words[], size_t count,
                     const struct reply *reply);
 

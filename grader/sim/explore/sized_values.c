@@ -33,7 +33,7 @@ struct command {
     struct key *key;
     char version[24]; /* that a CAS expects */
     char *value;      /* NULL: the command has none */
-    uint64_t call_us;
+    struct history_call call;
     bool is_open; /* it may yet take effect */
 };
 
@@ -189,7 +189,7 @@ static size_t say(void *arg, uint64_t number, uint8_t *bytes)
     const char *words[MAX_WORDS];
     size_t count = words_of(command, words);
 
-    command->call_us = history_now_us(values->history);
+    command->call = history_begin(values->history);
     command->is_open = true;
     return talk_put_command(words, count, bytes);
 }
@@ -234,8 +234,7 @@ static bool record(struct sized_values *values, uint64_t number,
         words[0] = "CASV";
         words[2] = NULL;
     }
-    return history_record(values->history, command->call_us, words, count,
-                          reply);
+    return history_record(values->history, command->call, words, count, reply);
 }
 
 /* The checker takes a CAS's reply as "0", or as "OK" and the new version. */

@@ -54,6 +54,7 @@ class Traders:
 async def noted(c: Any, node: int, number: int, *commands: List[Any]) -> Any:
     """MULTI ... EXEC as one operation of the history."""
     one = c.kv.history.call(100 + number, "MULTI", *commands)
+    one.node = node
     reply = await transact(c, node, *commands)
     if reply is not GONE:
         c.kv.history.done(one, reply)

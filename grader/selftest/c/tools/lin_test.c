@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "lin.h"
 #include "lin_brute.h"
 #include "lin_read.h"
@@ -187,8 +188,8 @@ static bool judge(const struct trial *trial, uint64_t steps,
         makes_sense = lin_line(lin, line, strlen(line)) == 0;
     }
     *verdict = lin_check(lin, steps);
-    makes_sense = makes_sense &&
-                  (lin_violation(lin)->count > 0) == (*verdict == LIN_BAD);
+    if (*verdict == LIN_BAD)
+        makes_sense = makes_sense && lin_wrong(lin).return_us != LIN_NEVER;
     lin_free(lin);
     return makes_sense;
 }
@@ -256,6 +257,41 @@ static bool test_bound(void)
     return fine;
 }
 
+/* Whether the blame of a SET of 5 bytes and of one more operation has a text. */
+static bool says(const char *second, const char *wanted)
+{
+    static const char first[] = "1 0 9 SET x 75... => OK";
+    struct lin *lin = lin_new();
+    char *text = NULL;
+    size_t len;
+    FILE *out = alloc_text(&text, &len);
+
+    lin_hide_padding(lin, '.');
+    if (lin_line(lin, first, strlen(first)) == 0 &&
+        lin_line(lin, second, strlen(second)) == 0 &&
+        lin_check(lin, LIN_STEPS) == LIN_BAD)
+        lin_print(lin, out);
+    fclose(out);
+    bool is_said = strstr(text, wanted) != NULL;
+
+    free(text);
+    lin_free(lin);
+    return is_said;
+}
+
+static bool test_padding(void)
+{
+    static const char append[] = "1 10 19 APPEND x 80.. => 4";
+    bool fine = says("1 10 19 GET x => nil", "SET x 75 => OK") &&
+                says(append, "SET x 75 (5 bytes) => OK") &&
+                says(append, "APPEND x 80 (4 bytes) => length 4") &&
+                says("1 10 19 APPEND x 80 => 2", "APPEND x 80 => length 2");
+
+    printf("%s hidden padding is counted where a length matters\n",
+           fine ? "ok" : "FAIL");
+    return fine;
+}
+
 int main(int argc, char **argv)
 {
     uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
@@ -265,6 +301,7 @@ int main(int argc, char **argv)
     /* Each family is told when it is done: who waits sees that it goes on. */
     setvbuf(stdout, NULL, _IOLBF, 0);
     fine = test_bound();
+    fine = test_padding() && fine;
     for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++)
         fine = test_family(&families[i], seed + i, histories) && fine;
     return fine ? 0 : 1;
