@@ -58,7 +58,7 @@ class MitOrder(unittest.TestCase):
     def test_the_manual_has_no_sections_for_staff(self):
         for page, heading in (("cli", "## grader/grade-class"),
                               ("cli", "For instructors:"),
-                              ("troubleshooting", "## Running a course"),
+                              ("install", "## For staff"),
                               ("upgrading", "## Continue a course")):
             self.assertIn(heading, (ROOT / f"docs/{page}.md").read_text())
             self.assertNotIn(heading, self.read(f"docs/{page}.md"))
