@@ -15,7 +15,7 @@
  * An operation without an answer may take effect at any moment after its call,
  * or never. So may one that was answered with an error that leaves this open
  * (LOST); one that says that nothing happened (MOVED, CLUSTERDOWN, BUSY) is
- * left out. lin_words.c lists the requests, docs/checking.md the format.
+ * left out. lin_words.c lists the requests, README.md the format.
  *
  * Work is bounded in steps, not by a clock: the verdict is the same on every
  * machine. LIN_UNKNOWN says that the bound was reached, and is never a pass.

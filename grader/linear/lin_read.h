@@ -1,7 +1,7 @@
 /*
  * lin_read.h - histories from text, in three formats.
  *
- * conclave (docs/checking.md), a line an operation:
+ * conclave (README.md), a line an operation:
  *
  *     CLIENT CALL_US RETURN_US REQUEST... => ANSWER...
  *     3 1600 1700 GETM x => 4 17

@@ -1,6 +1,6 @@
 /*
  * txn_entry.h - given: what transactions put into the logs of groups, and what
- * shards answer. docs/protocol.md has the bytes. No function here suspends.
+ * shards answer. formats.md has the bytes. No function here suspends.
  */
 #ifndef CONCLAVE_TXN_ENTRY_H
 #define CONCLAVE_TXN_ENTRY_H

@@ -11,7 +11,7 @@
  *     +--------+----------+--------+---------+---------+--------+---------+
  *                         |<--------- the checksum covers this ---------->|
  *
- * The records' bytes are in docs/protocol.md, "The log's files".
+ * The records' bytes are in formats.md, "The log's files".
  */
 #ifndef CONCLAVE_RECORD_H
 #define CONCLAVE_RECORD_H

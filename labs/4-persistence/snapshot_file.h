@@ -11,7 +11,7 @@
  *     if (outcome == OK)
  *         outcome = await_snapshot_file_publish(TAKEN_FILE, id);
  *
- * The format is in docs/protocol.md. What travels to a peer is the state alone,
+ * The format is in formats.md. What travels to a peer is the state alone,
  * the bytes after the header. No state is ever in memory as a whole beside the
  * machine's own: it may be half of what the node has.
  */

@@ -3,9 +3,9 @@
     python3 -m conclave.bugs.demands        # or make demands
 
 writes demands.md in the build directory. A requirement is a sentence with a word
-such as "must" in an assignment, a lab's header or docs/protocol.md. A limit is a
-sentence of an assignment or header with a bound, a range, a width or a topology,
-or a header's constant whose name has MAX, LIMIT or CAP.
+such as "must" in an assignment, a lab's header or formats.md, or docs/protocol.md.
+A limit is a sentence of an assignment or header with a bound, a range, a width or
+a topology, or a header's constant whose name has MAX, LIMIT or CAP.
 
 A guard is a mutation that quotes a few words of the sentence after `Against:`,
 with ` / ` between several quotations. It is a seeded bug, or a rule in
@@ -91,7 +91,8 @@ def find(root: pathlib.Path) -> List[Demand]:
     paths = [root / "docs" / "protocol.md"]
     for lab in sorted((root / "labs").iterdir()):
         if not (lab / "parts.py").exists():
-            paths += [lab / "README.md", *sorted(lab.glob("*.h"))]
+            paths += [lab / "README.md", lab / "formats.md",
+                      *sorted(lab.glob("*.h"))]
     found = []
     for path in filter(pathlib.Path.exists, paths):
         prose, limits = _prose(path), _limits(path)
@@ -102,7 +103,7 @@ def find(root: pathlib.Path) -> List[Demand]:
 
 def _limits(path: pathlib.Path) -> List[str]:
     """An assignment's introduction and its common mistakes promise nothing."""
-    if path.name == "protocol.md":
+    if path.name in ("protocol.md", "formats.md"):
         return []
     prose = _prose(path)
     return list(filter(_LIMITS.search, _sentences(

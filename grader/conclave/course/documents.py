@@ -16,7 +16,7 @@ MAX_BYTES = 8 << 20  # of one; class grading keeps no larger file
 MAX_COUNT = 20       # of one lab
 _OFFICE = (".pdf", ".docx", ".doc", ".odt", ".rtf")
 _OF_THE_KIT = ("readme.md", "hints.md", "unassigned.md", "tasks.ini", "lab.mk",
-               "answers.md", "provided.md")
+               "answers.md", "provided.md", "formats.md")
 
 
 def patterns(plan: CourseFile, lab: str) -> Tuple[str, ...]:

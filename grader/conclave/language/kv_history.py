@@ -2,7 +2,7 @@
 
     one = history.call("SET", "x", "1")
     history.done(one, b"OK")
-    history.judge(checker)      # build/FLAVOUR/check, docs/checking.md
+    history.judge(checker)      # build/FLAVOUR/check, grader/linear/
 
 An operation that was never answered may have taken effect at any time since; one
 that was refused has not, and is left out.

@@ -9,7 +9,7 @@
  * linearizable, 1 if one is not, else 2 if one is unknown; 3: wrong usage, or a
  * file that cannot be read.
  *
- * With --json, it prints one object per file instead; see docs/checking.md.
+ * With --json, it prints one object per file instead; see ../README.md.
  */
 #include <errno.h>
 #include <stdio.h>

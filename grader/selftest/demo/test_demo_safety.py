@@ -21,7 +21,7 @@ STAGES = "rpc", "election", "replication", "persistence", "kv"
 
 
 def command(op, *keys, value=b""):
-    """In the format of docs/protocol.md."""
+    """In the format of labs/5-kv/formats.md."""
     data = struct.pack("<BBI", op, 16, len(value)) + value
     data += struct.pack("<H", len(keys))
     return data + b"".join(struct.pack("<H", len(key)) + key for key in keys)

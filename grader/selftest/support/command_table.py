@@ -242,7 +242,7 @@ class Generator:
                                    1 << 32, (1 << 64) - 1))
 
     def entry(self):
-        """An entry of docs/protocol.md with one command, and often damaged."""
+        """An entry of lab 5 with one command, and often damaged."""
         rng = self.rng
         entry = bytearray(struct.pack("<BQIBBHH", 2, 0, 1, 16, 0, 1,
                                       len(ENTRY_KEY)) + ENTRY_KEY)

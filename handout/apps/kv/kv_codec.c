@@ -1,5 +1,5 @@
 /*
- * kv_codec.c - commands and answers as bytes; docs/protocol.md draws them.
+ * kv_codec.c - commands and answers as bytes; labs/5-kv/formats.md draws them.
  *
  *     entry:   format u8 | stamp_ms u64 | count u32 | count commands
  *     command: op u8 | fields u8 | [session u64 | sequence u64] |

@@ -2,7 +2,7 @@
  * shard_growth.c - see shard_growth.h.
  *
  * The commands are executed on outlines of the pairs that they name, by the rules of
- * docs/protocol.md ("What entries do"). The cost depends only on the commands.
+ * labs/5-kv/formats.md ("What entries do"). The cost depends only on the commands.
  */
 #include "shard_growth.h"
 

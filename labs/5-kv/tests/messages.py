@@ -1,4 +1,4 @@
-"""Decodes this lab's entries and answers; docs/protocol.md has the bytes."""
+"""Decodes this lab's entries and answers; formats.md has the bytes."""
 
 from __future__ import annotations
 
