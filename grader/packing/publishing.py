@@ -138,7 +138,7 @@ def past_labs(plan: CourseFile) -> List[str]:
             if all(map(is_past, plan.sections_of(lab)))]
     if not labs:
         raise Trouble("\n  ".join([
-            "no lab is closed for all students, so no seeds were written. To "
-            "publish a lab's seeds anyway, name it, such as LAB=1.",
+            "no lab is closed by the course's deadlines, so no seeds were "
+            "written. To publish a lab's seeds, name it, such as LAB=1.",
             *(why_open(plan, lab) for lab in plan.labs)]))
     return labs
