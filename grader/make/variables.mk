@@ -31,6 +31,9 @@ nearest := $(shell $(python) -c 'import difflib, sys; \
     $(call q,$(firstword $(unknown))) $(GIVEN))
 $(error unknown variable $(firstword $(unknown)); did you mean $(nearest)?)
 endif
+ifeq ($(filter KIT,$(typed)) $(filter debug,$(MAKECMDGOALS)),KIT debug)
+$(error make debug takes no KIT; to debug with a kit's tests, run it in a checkout of that kit)
+endif
 
 # The course file (docs/configuration.md), if it is named on the command line.
 ifneq ($(filter command override,$(origin COURSE)),)

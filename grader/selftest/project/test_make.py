@@ -200,6 +200,11 @@ class Make(unittest.TestCase):
                 self.assertIn(f"unknown variable {word.split('=')[0]}; "
                               f"did you mean {nearest}?", text)
 
+    def test_debugging_with_another_kit_is_refused(self):
+        text = self.make("-n", "debug", "TEST=rpc/echo", "KIT=1.21")
+        self.assertNotEqual(self.status, 0)
+        self.assertIn("make debug takes no KIT", text)
+
     def test_variables_of_tools_and_of_the_environment_pass(self):
         with mock.patch.dict(os.environ, SUBMISION="labs", LABS="rpc"):
             text = self.make("help", "CC=cc", "AR=ar", "CPPFLAGS=-DA=1",
