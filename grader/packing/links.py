@@ -9,8 +9,7 @@ import re
 import urllib.parse
 from typing import Collection, Dict, Mapping
 
-from conclave.course import markdown
-from conclave.course.step_heading import HEADING
+from conclave.course import markdown, tasks
 
 from .archive import Entry
 
@@ -46,7 +45,7 @@ def step_addresses(assignments: Mapping[str, str]) -> Dict[str, str]:
     """For each step's name, its heading's address from a page in docs/."""
     addresses = {}
     for page, text in assignments.items():
-        for heading in HEADING.finditer(markdown.masked(text)):
+        for heading in tasks.HEADING.finditer(markdown.masked(text)):
             name = heading[0].rstrip(" )").rpartition("(")[2]
             addresses[name] = f"../{page}#{slug(heading[0])}"
     return addresses

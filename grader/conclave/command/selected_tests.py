@@ -139,7 +139,6 @@ def _select_by_name(
         lambda lab: _is_started(settings.code.folder, courses, lab),
     )
     notes = [
-        *names.retired(courses, labs),
         *names.number_notes(courses, settings.labs),
         *names.left_out(courses, labs, chosen),
     ]

@@ -8,7 +8,6 @@ import re
 from basics import step_names
 
 from . import markdown, tasks
-from .step_heading import HEADING
 
 _CITATION = re.compile(
     r"(?P<page>labs/(?P<folder>\d+-(?P<lab>[\w-]+))/README\.md"
@@ -32,7 +31,7 @@ def _named(found: re.Match[str]) -> str:
              for task in tasks.meant_by(directory, label)]
     names = [task.name for task in tasks.of_lab(directory) if task in cited]
     page = tasks.text_of(directory / "README.md") if names else ""
-    if not HEADING.search(markdown.masked(page)):
+    if not tasks.HEADING.search(markdown.masked(page)):
         return found[0]
     if len(names) == 1:
         return f"{found['page']}, step {names[0]}"
