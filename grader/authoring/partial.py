@@ -26,7 +26,7 @@ from . import c_edits
 from .c_edits import BadEdit, Files, functions_in, items
 
 RULES = "tasks"
-_MARKER = re.compile(r"^ *// (?:BEGIN SOLUTION|END SOLUTION|\|).*\n", re.M)
+_MARKER = re.compile(r"^[ \t]*// (?:BEGIN SOLUTION|END SOLUTION|\|).*\n", re.M)
 
 
 def rules_in(path: pathlib.Path, labels: Sequence[str]

@@ -10,7 +10,7 @@ from . import autograders, reference
 _SECRET = "the course's secret (default: from course.ini)"
 
 
-def parser(this_kit: str) -> argparse.ArgumentParser:
+def parser() -> argparse.ArgumentParser:
     top = argparse.ArgumentParser(prog="make", description=(
         "Builds the packages that an instructor hands out."))
     kinds = top.add_subparsers(dest="what", required=True, metavar="WHAT")

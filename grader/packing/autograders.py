@@ -8,11 +8,9 @@ At a package's top lie conclave.json, which says what is graded and for how long
 
 from __future__ import annotations
 
-import io
 import json
 import pathlib
 import re
-import tarfile
 import uuid
 from dataclasses import replace
 from typing import Callable, Dict, List, NamedTuple, Optional, Sequence
@@ -88,25 +86,6 @@ def contents(root: pathlib.Path, name: str, asked: Asked) -> Files:
         files.update(_read(root, lambda name: name.startswith(_DRIVER)))
         files[SETTINGS] = _settings(asked, minutes)
     return files
-
-
-def make(root: pathlib.Path, name: str, asked: Asked, inside: Optional[Files] = None) -> Files:
-    """A package around `inside`, which is its contents()."""
-    kind = KINDS[name]
-    return kind.make(inside or contents(root, name, asked), asked, asked.minutes or kind.minutes)
-
-
-def version_of(files: Files) -> str:
-    """The VERSION in a package, which may be inside an archive."""
-    for name in kit.VERSION, f"serverFilesCourse/conclave/{kit.VERSION}":
-        if name in files:
-            return files[name].content.decode().strip()
-    archive = files.get("autograde.tar") or files["kit.tar.gz"]
-    with tarfile.open(fileobj=io.BytesIO(archive.content)) as tar:
-        found = tar.extractfile(min(
-            (name for name in tar.getnames() if name.endswith(kit.VERSION)), key=len))
-        assert found is not None
-        return found.read().decode().strip()
 
 
 def _template(name: str, program: bool = False) -> Entry:

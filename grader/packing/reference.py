@@ -14,11 +14,11 @@ import pathlib
 import subprocess
 from typing import Dict
 
+from authoring.partial import without_markers
 from conclave.course import starters
 from conclave.course.discover import Course
 from conclave.submissions import architecture, reference
 from conclave.submissions.build import build_word
-from skeleton import BAR, BEGIN, END
 
 from .archive import Entry, Files
 from .tracked import Trouble, local_files, tracked
@@ -41,24 +41,12 @@ def package(root: pathlib.Path, course: Course, form: str,
         # A student with another design lacks these headers, or has others.
         private = [root / "labs" / lab.folder / name
                    for name in starters.private_headers(lab.folder)]
-        return {f"{top}/{path.name}": Entry(clean(path.read_text()).encode())
+        return {f"{top}/{path.name}": Entry(without_markers(path.read_text()).encode())
                 for path in [*private, *(folder / name for name in names)]}
     files: Dict[str, Entry] = {}
     for target in architecture.targets("the compiled reference solution", is_local):
         files.update(_objects(root, course, target.below(top), target))
     return files
-
-
-def clean(text: str) -> str:
-    """A master without the marks and stubs."""
-    inside = False
-    kept = []
-    for line in text.splitlines():
-        if BEGIN.match(line) or END.match(line):
-            inside = bool(BEGIN.match(line))
-        elif not (inside and BAR.match(line)):
-            kept.append(line)
-    return "\n".join(kept) + "\n"
 
 
 def _objects(root: pathlib.Path, course: Course, top: str,

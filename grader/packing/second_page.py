@@ -16,6 +16,7 @@ from typing import Collection, List, NamedTuple, Tuple
 from conclave.course import tasks
 
 from .levels import BLOCK
+from .links import slug
 
 _SECTION = re.compile(r"^(?=## )", re.M)
 _SUBSECTION = re.compile(r"^(?=###? )", re.M)
@@ -88,8 +89,7 @@ def _tidy(text: str) -> str:
 def with_links(pages: Pages) -> Pages:
     """Makes a link to a heading name the page that has the heading."""
     def linked(text: str, other: str) -> str:
-        own = {re.sub(r"[^\w -]", "", title).lower().replace(" ", "-")
-               for title in re.findall(r"(?m)^#+ (.*\S)", text)}
+        own = set(map(slug, re.findall(r"(?m)^#+ (.*\S)", text)))
         return _ANCHOR.sub(lambda link: link[0] if link[1] in own
                            else f"]({other}#{link[1]})", text)
 

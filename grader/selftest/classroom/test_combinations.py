@@ -80,7 +80,7 @@ class Combinations(Results):
         solution = ROOT / "solution"
         cls.secret_lines = set(leaks.secrets(solution)).difference(
             leaks.shared(solution))
-        cls.hidden_names = leaks.hidden_names(solution)
+        cls.hidden_names = {name for name, _ in leaks.hidden_tests(solution)}
 
     def start(self, name, test, settings):
         """A course with one public test, and with its part's hidden tests."""

@@ -114,8 +114,8 @@ class Alone(unittest.TestCase):
                          ["KIT", "1-rpc/answers.md", "2-election/answers.md"])
 
     def test_gradescopes_zip_grades(self):
-        made = autograders.make(ROOT, "gradescope", autograders.Asked(
-            ["rpc"], self.courses, 30, b"a secret that is long enough"))
+        asked = autograders.Asked(["rpc"], self.courses, 30, b"a secret that is long enough")
+        made = autograders.gradescope(autograders.contents(ROOT, "gradescope", asked), asked, 30)
         with zipfile.ZipFile(io.BytesIO(archive.zip_bytes(made))) as zipped:
             self.assertTrue({"setup.sh", "run_autograder"} <=
                             set(zipped.namelist()))
