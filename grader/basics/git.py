@@ -19,7 +19,8 @@ def is_repository(root: pathlib.Path) -> bool:
     return (root / ".git").exists() or _was_committed(root, MANIFEST)
 
 
-def _output(directory: pathlib.Path, *args: str) -> bytes:
+def output(directory: pathlib.Path, *args: str) -> bytes:
+    """What git prints there; nothing if it is not installed."""
     with contextlib.suppress(OSError):
         return subprocess.run(["git", *args], cwd=directory,
                               capture_output=True).stdout
@@ -31,23 +32,23 @@ def history_of(root: pathlib.Path, name: str) -> Optional[pathlib.Path]:
     kit or in another worktree."""
     if (root / ".git").is_dir():
         return root / ".git"
-    if not _output(root, "ls-files", "--", name):
+    if not output(root, "ls-files", "--", name):
         return None
-    found = _output(root, "rev-parse", "--git-common-dir").rstrip(b"\n")
+    found = output(root, "rev-parse", "--git-common-dir").rstrip(b"\n")
     return root / os.fsdecode(found) if found else None
 
 
 def _was_committed(root: pathlib.Path, pattern: str) -> bool:
-    return bool(_output(root, "rev-list", "-1", "HEAD", "--", pattern))
+    return bool(output(root, "rev-list", "-1", "HEAD", "--", pattern))
 
 
 def is_partners_work(lab: pathlib.Path) -> bool:
     """Whether a lab's C files are as an author with another name and address
     committed them. In a container, only the last local commit has the user."""
-    author = _output(lab, "log", "-1", "--format=%an%n%ae", "--", "*.c")
-    if not author or _output(lab, "diff", "--name-only", "HEAD", "--", "*.c"):
+    author = output(lab, "log", "-1", "--format=%an%n%ae", "--", "*.c")
+    if not author or output(lab, "diff", "--name-only", "HEAD", "--", "*.c"):
         return False
-    user = _output(lab, "var", "GIT_AUTHOR_IDENT") + _output(
+    user = output(lab, "var", "GIT_AUTHOR_IDENT") + output(
         lab, "log", "-g", "-1", "--grep-reflog=^commit", "--format=%cn%n%ce")
     return set(author.splitlines()).isdisjoint(re.split(rb" <|> |\n", user))
 

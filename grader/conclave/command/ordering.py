@@ -6,8 +6,9 @@ import hashlib
 import os
 import pathlib
 import shlex
-import subprocess
 from typing import Optional
+
+from basics import git
 
 from ..course import discover, kit, official
 from ..course.official import FirstSeeds
@@ -120,24 +121,9 @@ def remembers_failures(settings: Settings) -> bool:
 
 def is_unchanged_reference(folder: pathlib.Path) -> bool:
     """The self-tests check that code. Without git, it counts as unchanged."""
-    if folder != ROOT / "solution":
-        return False
-    try:
-        return not subprocess.run(
-            [
-                "git",
-                "--no-optional-locks",
-                "status",
-                "--porcelain",
-                "solution",
-                "handout",
-            ],
-            cwd=ROOT,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-        ).stdout
-    except OSError:
-        return True
+    return folder == ROOT / "solution" and not git.output(
+        ROOT, "--no-optional-locks", "status", "--porcelain",
+        "solution", "handout")
 
 
 def _reuse(settings: Settings) -> Optional[reuse.Reuse]:

@@ -21,7 +21,7 @@ from ..submissions.submission import Submission
 from . import names
 from .grade_settings import ROOT, Settings
 from .last_failures import LastFailures
-from .mine import with_own_tests
+from .local_tests import with_own_tests
 
 
 @dataclass(frozen=True)

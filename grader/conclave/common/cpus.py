@@ -95,7 +95,7 @@ def that_fit(jobs: int, tasks_each: int) -> int:
 
 
 def room() -> Optional[int]:
-    """See surroundings.room()."""
+    """How many more processes and threads may start; None without a limit."""
     found = _room_of_groups()
     most, _ = resource.getrlimit(resource.RLIMIT_NPROC)
     if most != resource.RLIM_INFINITY and os.geteuid() != 0:

@@ -3,7 +3,6 @@ folder for temporary files, how many processes there may be, a terminal that is
 closed.
 
     settle()          first thing in every command (interrupts.py)
-    room()            how many more processes this user may start
     patiently(start)  starts one, when there is room
     cause_of(error)   why the machine let us down, and the cure; "" if not so
     refused()         what a program that has ended did not get
@@ -172,11 +171,6 @@ def lost_access() -> str:
 
 # How many processes there may be
 
-def room() -> Optional[int]:
-    """How many more processes and threads may be started here; None: no limit
-    is known."""
-    return cpus.room()
-
 
 def limit_jobs(wanted: int, tests_each: int = 1) -> int:
     """Applies a command's --jobs. Returns how many fit the process limit."""
@@ -192,7 +186,7 @@ def jobs_that_fit(wanted: int) -> int:
         raise Unfit(_CURES[errno.EMFILE])
     if 0 <= soft < _FILES:
         resource.setrlimit(resource.RLIMIT_NOFILE, (_FILES, hard))
-    left = room()
+    left = cpus.room()
     if left is None or left >= wanted * TASKS_OF_A_TEST:
         return wanted
     if left < TASKS_OF_A_TEST // 2:
@@ -279,7 +273,7 @@ def cause_of(error: BaseException) -> str:
         path = pathlib.Path(os.path.abspath(str(error.filename)))
         if path.is_relative_to(ROOT / "solution"):  # Packing has closed it.
             return denied.unreadable(path)
-    left = room() if error.errno == errno.EAGAIN else None
+    left = cpus.room() if error.errno == errno.EAGAIN else None
     if left is not None and left < TASKS_OF_A_TEST:
         return no_room(left)
     names = [name for name in (error.filename2, error.filename)

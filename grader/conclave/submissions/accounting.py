@@ -342,7 +342,7 @@ class _Accounting:
             outcome = f"The grader used {used} instead"
         return Entry(self._path(home.caller or home.path),
                      Use.USED if is_there else Use.ABSENT,
-                     f"{missing.described(self._path)}. {outcome}",
+                     f"{missing.sentence(self._path)}. {outcome}",
                      lab=home.stage, ends_calls=True,
                      function=missing.names[0])
 

@@ -48,7 +48,7 @@ def blame(failed: str, text: str, root: pathlib.Path, paths: Mapping[str, str]
         pathlib.Path(ours).name: pathlib.Path(theirs)
         for ours, theirs in paths.items()})
     if lacks and not errors:
-        return NotBuilt(lacks[0].sentence, text)
+        return NotBuilt(lacks[0].sentence(), text)
     refused = REFUSED.search(text)
     if refused is not None and not errors:
         return NotBuilt(f"{refused['stage']}/{refused['file']} "

@@ -50,13 +50,8 @@ class Missing:
     home: _Home
     names: List[str]
 
-    @property
-    def sentence(self) -> str:
-        """What is missing, and what to do about it."""
-        return self.described(lambda path: path)
-
-    def described(self, shown: Callable[[str], str]) -> str:
-        """The sentence, with shown("1-rpc/rpc.c") for each path."""
+    def sentence(self, shown: Callable[[str], str] = str) -> str:
+        """What is missing and what to do, with shown("1-rpc/rpc.c") for each path."""
         return _in_words(self.home, self.names, shown)
 
 

@@ -8,9 +8,14 @@ import tempfile
 import unittest
 
 from basics import sources
+from conclave.course.file_account import Account
 from conclave.submissions import c_definitions, header_edits, stage_files
 
 HEADERS = {"rpc.h": b"the kit's"}
+
+
+def notes_on(taken):
+    return Account(tuple(taken.entries)).notes()
 
 
 class Taken(unittest.TestCase):
@@ -26,7 +31,7 @@ class Taken(unittest.TestCase):
             path.write_text(text)
         taken = stage_files.take(self.folder, "1-rpc", HEADERS)
         return {name: content.decode()
-                for name, content in taken.files.items()}, taken.notes
+                for name, content in taken.files.items()}, notes_on(taken)
 
     def test_a_file_is_read_up_to_the_limit(self):
         path, content = self.folder / "big.c", b" " * sources.MAX_FILE_BYTES
@@ -62,7 +67,7 @@ class Taken(unittest.TestCase):
     def test_a_latin_1_comment_stays_as_it_is(self):
         (self.folder / "link.c").write_bytes(b"int x; /* \xe9 */")
         taken = stage_files.take(self.folder, "1-rpc", {})
-        self.assertEqual((taken.files, taken.notes),
+        self.assertEqual((taken.files, notes_on(taken)),
                          ({"link.c": b"int x; /* \xe9 */"}, []))
 
     def test_a_file_in_utf_16_is_left_out(self):

@@ -155,7 +155,7 @@ class Classmates(OnServer):
                 mock.patch("os.geteuid", return_value=1000), \
                 mock.patch.multiple(cpus, _tasks_of=lambda user: 30,
                                     _room_of_groups=list):
-            self.assertEqual(surroundings.room(), 70)
+            self.assertEqual(cpus.room(), 70)
 
     def test_only_the_users_own_threads_are_counted(self):
         names = {"/proc": ["1", "2", "3", "self"], "/proc/1/task": ["1", "4"],

@@ -130,11 +130,11 @@ class Processes(unittest.TestCase):
         one = surroundings.TASKS_OF_A_TEST
         for room, jobs in ((None, 8), (8 * one, 8), (3 * one, 3),
                            (one - 1, 1)):
-            with mock.patch.object(surroundings, "room", lambda: room):
+            with mock.patch.object(cpus, "room", lambda: room):
                 self.assertEqual(surroundings.jobs_that_fit(8), jobs)
 
     def test_too_few_are_told(self):
-        with mock.patch.object(surroundings, "room", lambda: 3):
+        with mock.patch.object(cpus, "room", lambda: 3):
             with self.assertRaisesRegex(surroundings.Unfit, "ulimit -u"):
                 surroundings.jobs_that_fit(8)
             self.assertIn("only 3 more processes", surroundings.cause_of(
@@ -218,7 +218,7 @@ class Compilers(Scratch):
                  "this user may start only 30 more processes")):
             with mock.patch.object(build.Builder, "run_make",
                                    return_value=("status 2", said)), \
-                    mock.patch.object(surroundings, "room", lambda: 30), \
+                    mock.patch.object(cpus, "room", lambda: 30), \
                     self.assertRaises(Exception) as raised:
                 build.Builder(ROOT, self.folder).reference_objects(
                     mock.Mock(folder="1-rpc"), ROOT / "solution/1-rpc")
