@@ -181,6 +181,21 @@ class Trials(unittest.TestCase):
             [*schedule, "4500000 heal"], "without=confirmed,leased")
         self.assertRegex(text, "rule=one-store .* sent a backup of index 1,")
 
+    def test_a_rule_that_is_off_is_not_awaited_for_long(self):
+        for plan, rule in ("log", "commits"), ("store", "served"):
+            with self.subTest(plan):
+                text = self.explore_faulty(
+                    plan, "3-replication", "leader_recount", "return;", [],
+                    f"without={rule}")
+                self.assertLess(int(re.search(r"virtual_s=(\d+)", text)[1]), 10)
+
+    def test_that_shorter_wait_cuts_no_run_of_correct_code(self):
+        for plan in "disk", "store":
+            whole, short = (
+                re.findall(r"hash=\w+", self.explore(plan, "seeds=10", *words))
+                for words in ((), ("without=commits,served",)))
+            self.assertEqual(whole, short)
+
     def test_without_syncs_nothing_passes(self):
         with tempfile.TemporaryDirectory() as scratch:
             nodes = self.without_syncs(os.path.join(scratch, "unsynced"))

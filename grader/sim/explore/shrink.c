@@ -127,6 +127,20 @@ static bool try_without(struct shrinking *s, size_t first, size_t count)
     return try(s, &candidate);
 }
 
+/* Unfinished code makes no progress even without faults. Each of its trials waits
+ * for the whole time limit, so one candidate should find that. */
+static void try_without_faults(struct shrinking *s)
+{
+    struct schedule candidate = {0};
+
+    for (size_t i = 0; i < s->best.count; i++)
+        if (is_pinned(s, i))
+            schedule_add(&candidate, s->best.actions[i].at_us > 0 ? 1000 : 0,
+                         "%s", s->best.actions[i].order);
+    if (candidate.count > 0)
+        try(s, &candidate);
+}
+
 static void drop_the_rest(struct shrinking *s)
 {
     size_t first = 0;
@@ -257,6 +271,7 @@ int shrink_main(const struct code *code, int argc, char **argv)
         schedule_free(&plan.fixed);
         return 1;
     }
+    try_without_faults(&s);
     shrink_start(&s);
     drop_the_rest(&s);
     while (drop_actions(&s))
