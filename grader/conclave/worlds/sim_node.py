@@ -153,6 +153,8 @@ class SimNode(Node):
             return
         self._end = sim_end.NodeEnd(end)
         self._how = self._end.describe(how)
+        for place in sim_end.backtrace_of(self._how):
+            self.log.add(LogLine(self._world.now_us / 1e6, place))
         failure = self._obituary(self._how)
         if self.may_give_up and end in ("aborted", "wrong"):
             failure.could_stop = True
@@ -174,8 +176,6 @@ class SimNode(Node):
 
     def _obituary(self, how: str) -> Failure:
         """The Failure for an end that nobody asked for."""
-        for place in sim_end.backtrace_of(how):
-            self.log.add(LogLine(self._world.now_us / 1e6, place))
         defect = self._end.defect(how)
         observed = sim_end.in_words(how)
         failure = Failure(
