@@ -101,6 +101,10 @@ def _choose(learner: labs.Learner, kind: str, distance: Optional[int],
         before, clean = labs.model_of(way[:-1]), labs.model_of(way)
         if len(way) <= max(distance or 0, 1):
             continue
+        if last.is_extra and not last.chapter:  # It may need optional steps.
+            for folder in last.stack[:-1]:
+                before[folder] = clean[folder] = labs.model_after(
+                    folder, reference_tasks(folder).labels[-1])
         if kind == "own design":
             files = _own_design(last.folder, rng,
                                 learner.directory / "build/own")
