@@ -97,17 +97,20 @@ class StudentGuide(Guide):
             return place
         edits = recent_edits.latest(progress, broken.folder)
         place = replace(place, changed=edits.text)
-        if not (edits.functions and recent_edits.has_passed(progress, broken)):
+        if not edits.functions:
+            return place
+        if recent_edits.has_passed(progress, broken):
+            place = replace(place, reason=f"{failed.name} passed before your "
+                                          "latest changes.")
+        elif lead.id == failed.id:
             return place
         step = recent_edits.purpose(progress, edits, lead, suspects)
         if step is None or step.id == lead.id:
-            return replace(place, reason=f"{failed.name} passed before your "
-                                         "latest changes.")
+            return place
         return replace(
             place, step=step.task,
             command=f"{progress.command} TASK={step.name}",
-            reason=f"{failed.name} passed before your latest changes, which "
-                   f"include the code of {step.name}.")
+            reason=f"{place.reason} You have changed code of {step.name}.")
 
     def passes(self, step: Task) -> bool:
         if not self.is_local:

@@ -90,15 +90,18 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
 
 def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Optional[Lead]:
     """The code of a later step may crash in an earlier step's test."""
-    if not (lab.frontier and test.location and test.evidence.functions
+    if not (lab.frontier and test.location
             and test.headline.status == CRASHED):
         return None
-    function = test.evidence.functions[0]
-    for other in telling.required_steps(lab):
-        if function in other.new_code and other.line > step.line and \
-                function not in step.code and telling.is_written(lab, other):
-            return Lead(other, f"{frontier_sentence(lab)} The crash is in "
-                               f"{function[1]}, which {other.name} adds.")
+    for function in test.evidence.functions:  # from the innermost call
+        if function in step.code:
+            break
+        for other in telling.required_steps(lab):
+            if function in other.new_code and other.line > step.line and \
+                    telling.is_written(lab, other):
+                return Lead(other, f"{frontier_sentence(lab)} The node "
+                            f"crashed during a call of {function[1]}, which "
+                            f"{other.name} adds.")
     return None
 
 

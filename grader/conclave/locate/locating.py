@@ -122,7 +122,8 @@ def _with_changes(guide: Guide, place: Place, failed: Optional[Task],
     """The latest edits never lead to a step that passes."""
     edited = guide.with_changes(place, failed, suspects)
     if edited.step and edited.step != place.step and guide.passes(edited.step):
-        return replace(edited, step=place.step, command=place.command)
+        return replace(edited, step=place.step, command=place.command,
+                       reason=f"{edited.reason} That step passes.")
     return edited
 
 
