@@ -26,17 +26,16 @@ def matrix(played: Round) -> List[str]:
     lines = [" " * _NAME + " ".join(numbers)]
     for hunt in played.hunts:
         lines.append(f"{hunt.name[:_NAME - 2]:{_NAME}}" + " ".join(
-            _mark(hunt, one) for one in numbers).rstrip())
+            f"{_mark(hunt, one):>2}" for one in numbers).rstrip())
     return lines
 
 
 def _mark(hunt: Hunt, number: str) -> str:
     marks = hunt.marks.get(number)
     if marks is None:
-        return "  "
-    return " " + ("?" if marks.foul else "." if not marks.accused else
-                  "X" if marks.accused >= CONVICTS or not marks.spared
-                  else "x")
+        return ""
+    return ("?" if marks.foul else "." if not marks.accused else
+            "X" if marks.accused >= CONVICTS or not marks.spared else "x")
 
 
 def remarks(played: Round) -> List[str]:
