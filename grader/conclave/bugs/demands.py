@@ -140,10 +140,10 @@ def _quoted(demands: Sequence[Demand], words: str, lab: str) -> List[Demand]:
 
 
 def guarded(root: pathlib.Path, bugs: Sequence[Bug]
-            ) -> Tuple[List[Demand], List[str]]:
+            ) -> Tuple[List[Demand], List[Tuple[str, str]]]:
     """The sentences that demand something, in their own words or since a bug
-    says so, with those who guard them; and what is quoted and stands nowhere.
-    """
+    says so, with those who guard them; and who quotes which words that stand
+    nowhere."""
     demands = find(root)
     strays = []
     for bug in _guards(root, bugs):
@@ -151,14 +151,14 @@ def guarded(root: pathlib.Path, bugs: Sequence[Bug]
             meant = _quoted(demands, words, bug.check.partition("/")[0])
             for one in meant:
                 one.bugs.append(bug)
-            strays += [] if meant else [f"{bug.name}: {words}"]
+            strays += [] if meant else [(bug.name, words)]
     demands = [one for one in demands
                if one.bugs or one.is_limit or _DEMANDS.search(one.text)]
     for lab, words, why in _reasons(root / "solution" / "bugs"):
         meant = _quoted(demands, words, lab)
         for one in meant:
             one.why_not = why
-        strays += [] if meant else [f"{UNGUARDED}: {words}"]
+        strays += [] if meant else [(UNGUARDED, words)]
     return demands, strays
 
 
@@ -184,9 +184,8 @@ def table(demands: Sequence[Demand]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _file_of(root: pathlib.Path, stray: str) -> str:
+def _file_of(root: pathlib.Path, name: str, words: str) -> str:
     """The files that have a quotation which guarded() did not find."""
-    name, _, words = stray.partition(": ")
     paths = [*root.glob(f"solution/bugs/**/{name}.patch"),
              *root.glob(f"solution/bugs/**/{name}"), *root.glob("solution/*/mistakes")]
     return ", ".join(str(path.relative_to(root)) for path in paths
@@ -207,8 +206,8 @@ def main(root: pathlib.Path) -> int:
     replace_file(path, table(demands))
     print(f"{path} has {len(demands)} sentences, of which "
           f"{sum(one.is_limit for one in demands)} are limits")
-    for words in strays:
-        print(f"{_file_of(root, words)}: quotation not found: {words}")
+    for name, words in strays:
+        print(f"{_file_of(root, name, words)}: quotation not found: {name}: {words}")
     for one in demands:
         if not one.bugs and not one.why_not:
             lab = pathlib.Path(one.path).parts[1:-1]

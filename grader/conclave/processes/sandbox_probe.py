@@ -14,7 +14,7 @@ import socket
 import subprocess
 import tempfile
 from dataclasses import dataclass, replace
-from typing import List, Mapping, Optional, Sequence, Union
+from typing import List, Mapping, Optional, Sequence, Tuple, Union
 
 from . import reaper, sandbox_toolchain, sandbox_why
 from .sandbox import (AUTO, BUBBLEWRAP, LEVELS, LIMITS, NODE, NONE, OFFICIAL,
@@ -31,6 +31,7 @@ _TRY = """
 echo in > "$1/writable/file" || exit 11
 cat "$1/readable/file" > /dev/null || exit 12
 cat "$2" > /dev/null || exit 13
+test "$4" = unguarded && exit 0
 { echo out > "$1/readable/file"; } 2> /dev/null && exit 14
 cat "$1/hidden/file" > /dev/null 2>&1 && exit 15
 test -n "$3" && cat "$3" > /dev/null 2>&1 && exit 16
@@ -180,22 +181,20 @@ def _try(sandbox: Sandbox, root: pathlib.Path, kernel: Kernel) -> str:
         sandbox.hand_over(folder / "writable")
         hidden = next((root / "solution").glob("*/*.c"), None)
         guarded = sandbox.name != LIMITS or bool(kernel.landlock)
-        words = sandbox.wrap(
-            ["/bin/sh", "-c", _TRY if guarded else _without_hidden(), "sh",
-             name, str(root / "Makefile"), str(hidden or "")],
+        status, said = _run(sandbox.wrap(
+            ["/bin/sh", "-c", _TRY, "sh", name, str(root / "Makefile"),
+             str(hidden or ""), "guarded" if guarded else "unguarded"],
             TOOL, readable=[folder / "readable", root / "Makefile"],
-            writable=[folder / "writable"])
-        said = _run(words)
-        if said.startswith("status "):
-            number = int(said.split()[1].rstrip(":"))
-            closed = sandbox_why.closed_to_others(root / "Makefile")
-            if number == 13 and closed is not None:
-                return (f"the kit is inside {closed}, which other users cannot "
-                        "enter; install bubblewrap, or move the kit to /opt "
-                        "and close its solutions (see docs/sandbox.md)")
-            if number in _MEANS:
-                return _MEANS[number].format(root=root)
-        said = said or _run(sandbox.wrap(["/bin/true"], NODE))
+            writable=[folder / "writable"]))
+        closed = status == 13 and sandbox_why.closed_to_others(root / "Makefile")
+        if closed:
+            return (f"the kit is inside {closed}, which other users cannot "
+                    "enter; install bubblewrap, or move the kit to /opt "
+                    "and close its solutions (see docs/sandbox.md)")
+        if status in _MEANS:
+            return _MEANS[status].format(root=root)
+        if not said:
+            _, said = _run(sandbox.wrap(["/bin/true"], NODE))
         return sandbox_why.namespaces(said) \
             if said and sandbox.name == BUBBLEWRAP else said
 
@@ -209,9 +208,9 @@ def _try_toolchain(sandbox: Sandbox) -> str:
         folder = pathlib.Path(name)
         (folder / "Makefile").write_text(sandbox_toolchain.PROBE_MAKEFILE)
         sandbox.hand_over(folder)
-        said = _run(sandbox.wrap([shutil.which("make") or "make", "-sC", name],
-                                 TOOL, writable=[folder], folder=folder),
-                    sandbox_toolchain.environment(folder), line=0)
+        _, said = _run(sandbox.wrap([shutil.which("make") or "make", "-sC", name],
+                                    TOOL, writable=[folder], folder=folder),
+                       sandbox_toolchain.environment(folder), line=0)
     if not said:
         return ""
     return (f"make, the C compiler or libuv does not work inside the sandbox "
@@ -219,14 +218,10 @@ def _try_toolchain(sandbox: Sandbox) -> str:
             "users can read, such as a conda environment (see docs/install.md)")
 
 
-def _without_hidden() -> str:
-    return "\n".join(line for line in _TRY.splitlines()
-                     if not line.endswith(("exit 14", "exit 15", "exit 16")))
-
-
 def _run(words: Sequence[str], env: Optional[Mapping[str, str]] = None,
-         line: int = -1) -> str:
-    """Runs it: "" or what was wrong, with one line of its output."""
+         line: int = -1) -> Tuple[Optional[int], str]:
+    """Its exit status, if any, and "" or what was wrong, with one line of its
+    output."""
     try:
         with reaper.limits(False):
             done = subprocess.run(
@@ -235,11 +230,11 @@ def _run(words: Sequence[str], env: Optional[Mapping[str, str]] = None,
                 errors="replace",
                 env=env or {"PATH": "/usr/bin:/bin", "LC_ALL": "C"})
     except (OSError, subprocess.TimeoutExpired) as error:
-        return str(error)
+        return None, str(error)
     if done.returncode == 0:
-        return ""
+        return 0, ""
     said = done.stdout.strip().splitlines()
-    return f"status {done.returncode}" + (f": {said[line]}" if said else "")
+    return done.returncode, f"status {done.returncode}" + (f": {said[line]}" if said else "")
 
 
 def claim_user() -> Optional[int]:

@@ -39,7 +39,7 @@ class Sentences(unittest.TestCase):
     def test_a_bug_names_what_it_breaks(self):
         found, strays = demands.guarded(self.root, [
             self.bug("must not wait / said nowhere")])
-        self.assertEqual(strays, ["a-bug: said nowhere"])
+        self.assertEqual(strays, [("a-bug", "said nowhere")])
         self.assertEqual([[bug.name for bug in one.bugs] for one in found],
                          [[], ["a-bug"], []])
         self.assertEqual([one.why_not for one in found], ["", "", "a number."])

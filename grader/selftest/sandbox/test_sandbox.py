@@ -308,6 +308,13 @@ class Levels(unittest.TestCase):
         os.chmod(kit / "solution", 0o700)
         self.assertEqual(sandbox_probe._try(level, kit, kernel), "")
 
+    def test_without_a_fence_limits_need_not_protect_files(self):
+        kernel = sandbox_probe.Kernel(0, self.kernel.filters)
+        (level,) = sandbox_probe._candidates("limits", self.confine, kernel)
+        self.assertEqual(sandbox_probe._try(level, ROOT, kernel), "")
+        self.assertIn("could write to a read-only", sandbox_probe._try(
+            level, ROOT, sandbox_probe.Kernel(1, self.kernel.filters)))
+
     def test_every_grade_has_a_user_of_its_own(self):
         if os.geteuid() != 0:
             self.skipTest("only root can switch users")
