@@ -87,8 +87,8 @@ void leader_completeness(struct judge *judge, const struct fact *claim,
         "the leader's entry %llu has term %llu%s",
         leader->id, U(term), U(commit->row.key[0]), U(commit->term),
         commit->frame != 0 ? "committed" : "applied",
-        judge->nodes[commit->place].id, U(claim->frame), U(claim->row.key[0]),
-        U(claim->term), how);
+        judge->nodes[commit->place].id, cite(judge, claim->frame),
+        U(claim->row.key[0]), U(claim->term), how);
 }
 
 struct fact *entry_committed(struct judge *judge, int place, uint64_t frame,
@@ -186,7 +186,7 @@ uint64_t committable_index(const struct judge *judge, const struct term *term)
  * the sync issued that covers it. Where a majority without it has confirmed,
  * its disk does not matter. */
 void own_disk(struct judge *judge, const struct term *term, uint64_t index,
-              const char *how)
+              const char *how, uint64_t frame)
 {
     const struct node *node = &judge->nodes[term->leader];
     int others = 0;
@@ -197,6 +197,7 @@ void own_disk(struct judge *judge, const struct term *term, uint64_t index,
         return;
     for (int i = 0; i < judge->count; i++)
         others += i != term->leader && term->match_index[i] >= index;
+    cite(judge, frame);
     broken_at(
         judge, node, "own-disk", term->number, index,
         "node %d, the leader of term %llu, commits entry %llu only when %d of "
@@ -228,7 +229,7 @@ static void commit_quorum(struct judge *judge, const struct said *said,
             "%d of %d nodes (itself included) have that entry | the leader "
             "sent leader_commit %llu in frame %llu, when %s",
             node->id, U(said->term), U(said->commit), need, judge->count,
-            U(said->commit), U(said->frame),
+            U(said->commit), cite(judge, said->frame),
             list_acknowledged(judge, term, acknowledged));
     else if (committable_index(judge, term) < said->commit)
         broken_at(
@@ -238,7 +239,8 @@ static void commit_quorum(struct judge *judge, const struct said *said,
             "leader_commit %llu in frame %llu, when a majority had only "
             "earlier terms' entries; %s",
             node->id, U(said->term), U(said->term), U(said->commit),
-            U(said->frame), list_acknowledged(judge, term, acknowledged));
+            cite(judge, said->frame),
+            list_acknowledged(judge, term, acknowledged));
 }
 
 /* commitIndex "increases monotonically" (Figure 2, State): what a node had
@@ -256,7 +258,7 @@ static void commit_kept(struct judge *judge, const struct said *said)
             "applied that entry before it became a candidate in term %llu | "
             "the node sent leader_commit %llu in frame %llu",
             node->id, U(node->stood_applied), U(said->term), U(said->commit),
-            U(said->frame));
+            cite(judge, said->frame));
 }
 
 void commits_sent(struct judge *judge, const struct said *said,
@@ -272,7 +274,7 @@ void commits_sent(struct judge *judge, const struct said *said,
     snprintf(how, sizeof(how),
              "the leader sent leader_commit %llu in frame %llu",
              U(said->commit), U(said->frame));
-    own_disk(judge, term, said->commit, how);
+    own_disk(judge, term, said->commit, how, said->frame);
     term->commit = said->commit;
     for (; index <= said->commit && index <= term->high; index++) {
         const struct fact *claim = table_find(&judge->claims, index,

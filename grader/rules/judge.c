@@ -94,15 +94,25 @@ static bool is_known(const struct judge *judge, int id, const char *rule,
     return judge->reported_count == REPORTED_MAX;
 }
 
+unsigned long long cite(struct judge *judge, uint64_t frame)
+{
+    assert(judge->cited.count < VIOLATION_MAX_FRAMES);
+    if (frame != 0)
+        judge->cited.frames[judge->cited.count++] = frame;
+    return frame;
+}
+
 void broken_at(struct judge *judge, const struct node *node, const char *rule,
                uint64_t about, uint64_t entry, const char *text, ...)
 {
     char both[2 * VIOLATION_MAX_TEXT];
+    struct cited cited = judge->cited;
     struct violation *violation;
     char *bar;
     va_list args;
 
     assert(rule_find(rule) != NULL);
+    judge->cited.count = 0;
     if (!judge->has_begun || !node->is_judged ||
         is_known(judge, node->id, rule, about))
         return;
@@ -117,6 +127,7 @@ void broken_at(struct judge *judge, const struct node *node, const char *rule,
     violation->node = node->id;
     violation->rule = rule;
     violation->entry = entry;
+    violation->cited = cited;
     snprintf(violation->expected, VIOLATION_MAX_TEXT, "%.*s",
              VIOLATION_MAX_TEXT - 1, both);
     snprintf(violation->observed, VIOLATION_MAX_TEXT, "%s", bar + 3);

@@ -28,8 +28,9 @@
 #include "../net/frame.h"
 #include "state_bytes.h"
 
-#define JUDGE_MAX_NODES    16  /* in a replica group */
-#define VIOLATION_MAX_TEXT 256 /* a sentence, with its NUL */
+#define JUDGE_MAX_NODES      16  /* in a replica group */
+#define VIOLATION_MAX_TEXT   256 /* a sentence, with its NUL */
+#define VIOLATION_MAX_FRAMES 3
 
 /* In a run: what five nodes under load send in four virtual minutes. What nodes
  * do beyond is not judged, so that those which send without end cannot take all
@@ -43,11 +44,18 @@ struct client_reply {
     uint8_t bytes[128];
 };
 
+/* The numbers of the frames that prove a violation. */
+struct cited {
+    uint64_t frames[VIOLATION_MAX_FRAMES];
+    int count;
+};
+
 /* A rule that was broken. */
 struct violation {
     int node;         /* the id of the node that broke it */
     const char *rule; /* its name in rule.c */
     uint64_t entry;   /* the index that it is about, or 0 */
+    struct cited cited;
     struct client_reply
         reply; /* that violates it; its client is 0 if none does */
     char expected[VIOLATION_MAX_TEXT]; /* a sentence */

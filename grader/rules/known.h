@@ -211,6 +211,7 @@ struct reported {
 };
 
 struct judge {
+    struct cited cited;                 /* for the next violation */
     struct node nodes[JUDGE_MAX_NODES]; /* by place */
     int count;                          /* nodes */
     uint64_t now_us;                    /* the moment */
@@ -266,6 +267,10 @@ int judge_quorum(const struct judge *judge);
 void broken_at(struct judge *judge, const struct node *node, const char *rule,
                uint64_t about, uint64_t entry, const char *text, ...)
     __attribute__((format(printf, 6, 7)));
+
+/* Adds a frame, unless it is 0, to those that prove the next violation. It
+ * returns the number, so that it can be an argument of that violation's text. */
+unsigned long long cite(struct judge *judge, uint64_t frame);
 
 static inline uint64_t higher(uint64_t a, uint64_t b)
 {
@@ -328,9 +333,9 @@ const char *list_acknowledged(const struct judge *judge,
 uint64_t committable_index(const struct judge *judge, const struct term *term);
 
 /* The leader of a term commits up to index, as it says or applies. `how` begins
- * the sentence about that. */
+ * the sentence about that, and `frame` is where it said so, or 0. */
 void own_disk(struct judge *judge, const struct term *term, uint64_t index,
-              const char *how);
+              const char *how, uint64_t frame);
 
 /* For a sentence about a log: "is empty", or with which entry it ends. */
 struct log_end {

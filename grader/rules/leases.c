@@ -101,7 +101,7 @@ static void released(struct judge *judge, const struct said *answer)
            answer->term == node->led_term
                ? "is a leader without a lease"
                : "is not the leader and whose promise has expired",
-           U(request->term), U(answer->term), U(answer->frame));
+           U(request->term), U(answer->term), cite(judge, answer->frame));
 }
 
 /* "If a server receives a RequestVote request within the minimum election
@@ -123,12 +123,12 @@ static void promise(struct judge *judge, const struct said *answer)
            "node %d heard from the leader of term %llu (frame %llu), so for "
            "%.0f ms it neither votes nor adopts a candidate's term | %.1f ms "
            "later%s the node %s term %llu (frame %llu)",
-           node->id, U(voice->term), U(voice->frame),
+           node->id, U(voice->term), cite(judge, voice->frame),
            (double)judge->silence_us / 1000,
            (double)(answer->now_us - voice->came_us) / 1000,
            node->life_us > voice->came_us ? ", after a restart," : "",
            answer->kind == VOTES ? "voted for a candidate in" : "adopted",
-           U(request->term), U(answer->frame));
+           U(request->term), cite(judge, answer->frame));
 }
 
 void leases_sent(struct judge *judge, const struct said *said)

@@ -29,7 +29,7 @@ static struct said *garbled(struct judge *judge, const struct seen_frame *seen)
            "frame %llu, with a payload of %zu bytes, cannot be decoded",
            message_method_name(seen->frame->method),
            seen->frame->type == FRAME_REQUEST ? "request" : "reply", node->id,
-           U(seen->number), seen->frame->payload_len);
+           cite(judge, seen->number), seen->frame->payload_len);
     return NULL;
 }
 
@@ -47,14 +47,14 @@ static bool names_sender(struct judge *judge, const struct seen_frame *seen,
                "node %d sends requests only on streams that it dialled | the "
                "node's %s in frame %llu arrived on stream %llu, which node %d "
                "dialled",
-               node->id, method, U(seen->number), U(seen->stream),
+               node->id, method, cite(judge, seen->number), U(seen->stream),
                seen->dialler);
     else if (named != (uint32_t)seen->from)
         broken(judge, node, "sender", 0,
                "a request from node %d names node %d as the %s | the node's %s "
                "in frame %llu names node %lu",
                node->id, node->id, is_vote ? "candidate" : "leader", method,
-               U(seen->number), (unsigned long)named);
+               cite(judge, seen->number), (unsigned long)named);
     return seen->dialler == seen->from && named == (uint32_t)seen->from;
 }
 

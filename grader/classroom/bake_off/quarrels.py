@@ -81,8 +81,7 @@ def _explain(quarrel: Quarrel, meeting: Meeting) -> None:
     """Plays the seed once more, up to the first wrong event."""
     found = next(one for one in meeting.failures if one.seed == quarrel.seed)
     trial = replace(meeting.trial, seed=found.seed, seeds=1)
-    result = blank(trial)
-    explore.judge(trial, result, found)
+    result = explore.judged(trial, blank(trial), found)
     quarrel.rule = result.rule
     quarrel.expected, quarrel.observed = result.expected, result.observed
     whose = {node: meeting.pair[author]
@@ -92,9 +91,9 @@ def _explain(quarrel: Quarrel, meeting: Meeting) -> None:
             trial).schedule(found.seed), found.at_us)
     except GraderError:
         return  # what is known without it is enough
-    frames = seen.frames(found.expected, found.observed)
-    proof = [one for one in frames if one.startswith(">")] or frames
-    quarrel.frames = [in_names(one.lstrip("> "), whose)
+    frames = seen.frames(found.frames)
+    proof = [one for one in frames if one.is_cited] or frames
+    quarrel.frames = [in_names(one.text.lstrip("> "), whose)
                       for one in proof[-_MOST_FRAMES:]]
     if not quarrel.culprit:
         quarrel.refusal = _refusal(seen.world.record.frames, whose)

@@ -43,6 +43,18 @@ def location(error: BaseException) -> str:
     return place(found[0].f_code.co_filename, found[1]) if found else ""
 
 
+def running_check() -> str:
+    """Where the check is that is failing now, such as "tests/voter.py:12". A
+    function that is told what to expect checks for its caller."""
+    for frame, line in traceback.walk_stack(inspect.currentframe()):
+        code = frame.f_code
+        count = code.co_argcount + code.co_kwonlyargcount
+        is_told = {"expected", "what"}.intersection(code.co_varnames[:count])
+        if _module(frame) != __name__ and not is_told:
+            return "/".join(code.co_filename.split("/")[-2:]) + f":{line}"
+    return ""
+
+
 def is_from_helper(error: BaseException, test: Callable[..., Any]) -> bool:
     """Whether a shared helper, and not the test, chose what to expect.
 

@@ -21,7 +21,7 @@ BUFFERED = "A change may stay in memory until await_store_sync returns."
 _AFTER_FAILURE = ("The test made a write or a sync fail. Check "
                   "what happens to the changes of that operation, and what "
                   "await_store_sync returns to each waiting caller.")
-# They replace advice about syncs. The keys are Evidence.entry_fate.
+# The keys are Evidence.entry_fate.
 _BY_FATE = {
     "not recovered": "Check where recovery stops reading, and whether the "
                      "record there has the header and checksum that it "
@@ -62,15 +62,15 @@ def are_shown(lab: str) -> bool:
     return _level(lab) != guidance.OPEN
 
 
-def withhold(result: TestResult) -> None:
-    """Removes a result's hints if its lab has none, so that no report, page or
+def withheld(result: TestResult) -> TestResult:
+    """A result without hints if its lab has none, so that no report, page or
     file can show them. The hint of a grader error is its traceback."""
     if result.passed or result.status == GRADER_ERROR or \
             are_shown(result.name.partition("/")[0]):
-        return
-    result.hint = result.evidence.line_hint = result.evidence.first_hint = ""
-    if result.verdict.check:
-        result.amend(check=replace(result.verdict.check, hint=""))
+        return result
+    check = result.verdict.check
+    return result.but(hint="", line_hint="", first_hint="",
+                      check=check and replace(check, hint=""))
 
 
 def needs_no_request(result: TestResult) -> bool:
@@ -104,18 +104,20 @@ def of_rule(rule: Rule, test_name: str) -> str:
     return rule.hint
 
 
-def give(result: TestResult, hint: str) -> None:
-    """Sets a result's hint. If no crash undid a write, a sync of a file would
-    have changed nothing. That fact then replaces any advice about syncs."""
+def fitted_to_disks(result: TestResult, rule: str) -> TestResult:
+    """If no crash undid a write, a sync would have changed nothing. What the
+    disks show then replaces the hint. `rule` is the violated one; a check that
+    covers it knows more about its disk faults than the rule does."""
     evidence = result.evidence
-    is_about_syncs = "sync" in hint.lower()
-    is_observed = False
-    if is_about_syncs and evidence.entry_fate in _BY_FATE:
-        hint = _BY_FATE[evidence.entry_fate]
-    elif hint and result.broken in _ABOUT_SYNCS and evidence.disk_failed:
-        hint = _AFTER_FAILURE
-    elif is_about_syncs and evidence.lost_nothing and not evidence.entry_fate:
-        hint, is_observed = NOTHING_LOST, True
+    if not result.hint or rule not in _ABOUT_SYNCS:
+        return result
+    if result.broken and evidence.entry_fate in _BY_FATE:
+        return result.but(hint=_BY_FATE[evidence.entry_fate])
+    if result.broken and evidence.disk_failed:
+        return result.but(hint=_AFTER_FAILURE)
+    if evidence.lost_nothing and not evidence.entry_fate:
+        hint = NOTHING_LOST
         if not evidence.has_own_files:
             hint += f" {BUFFERED}"
-    evidence.hint, evidence.hint_is_observed = hint, is_observed
+        return result.but(hint=hint, hint_is_observed=True)
+    return result

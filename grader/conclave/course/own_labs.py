@@ -7,7 +7,6 @@ missing, the test fails, so that leaving a lab out never earns points.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Iterable, List, Sequence
 
 from ..common.failure import FAILED
@@ -26,7 +25,7 @@ def without_own_run(result: TestResult, reason: str) -> TestResult:
         expected="your submission contains all earlier labs, and they build",
         observed=f"not run with your own earlier labs: {reason}",
         was_run=False, own=True)
-    return replace(result, verdict=verdict, worlds={}, evidence=Evidence(hint=(
+    return result.but(verdict=verdict, worlds={}, evidence=Evidence(hint=(
         "Put every earlier lab that your course has not supplied into your "
         "submission, and make sure that it builds.")))
 

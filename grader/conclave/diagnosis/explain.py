@@ -21,16 +21,16 @@ WARNING_ROWS_BEFORE_FAILURE = 8
 _IS_FRAME = re.compile(r"\s+(\w+ )?at ")
 
 
-def explain(test: TestResult, sources: Sources) -> None:
+def explained(test: TestResult, sources: Sources) -> TestResult:
     """From what the graded run itself showed."""
-    test.disk = stacks.disk_sites(test.disk, sources)
+    test = test.but(disk=stacks.disk_sites(test.disk, sources))
     observed = sources.places(test.observed)
     if not observed:
-        test.diagnosis = stacks.senders(test, sources)
-        if not test.diagnosis:  # Correct code waits too, if a peer is silent.
-            test.diagnosis = stacks.unanswered(test, sources)
-            test.evidence.diagnosis_label = "waiting"
-        return
+        senders = stacks.senders(test, sources)
+        if senders:  # Correct code waits too, if a peer is silent.
+            return test.but(diagnosis=senders)
+        return test.but(diagnosis=stacks.unanswered(test, sources),
+                        diagnosis_label="waiting")
     # The log of a node that crashed ends with its backtrace.
     frames = [line for lines in test.logs.values() for line in lines
               if _IS_FRAME.match(line)]
@@ -39,38 +39,38 @@ def explain(test: TestResult, sources: Sources) -> None:
     first = bug.stack[0] if bug.stack else bug.spawner
     if first is None or not recurses and observed[0][:2] != first[:2]:
         bug.stack = observed[:1]
-    _locate(test, bug)
     looping = bug.stack if test.verdict.ran_away else []
     loops = stacks.loops(looping, sources)
-    test.diagnosis = [*([bug.title] if recurses else []), *loops,
-                      *bug.lines(MAX_DIAGNOSIS_ROWS - len(loops),
-                                 stacks.loop_heads(looping, sources))]
+    lines = bug.lines(MAX_DIAGNOSIS_ROWS - len(loops),
+                      stacks.loop_heads(looping, sources))
+    test = _located(test, bug).but(
+        diagnosis=[*([bug.title] if recurses else []), *loops, *lines])
     if test.headline.status != CRASHED and not test.headline.defect:
         # A call of node_fatal, also in the kit, has only noticed a problem.
-        test.evidence.diagnosis_label = "exited"
-    elif test.headline.defect is Defect.ASSERTION:  # So has an assertion.
-        test.evidence.diagnosis_label = "noticed"
-    if test.headline.status == CRASHED:  # The student words other ends.
-        test.hint = test.verdict.defect.hint or bug.hint or test.hint
-        test.evidence.line_hint = bug.line_hint
+        return test.but(diagnosis_label="exited")
+    if test.headline.defect is Defect.ASSERTION:  # So has an assertion.
+        test = test.but(diagnosis_label="noticed")
+    if test.headline.status != CRASHED:  # The student words other ends.
+        return test
+    return test.but(hint=test.verdict.defect.hint or bug.hint or test.hint,
+                    line_hint=bug.line_hint)
 
 
-def _locate(test: TestResult, bug: Bug) -> None:
-    test.location = str(bug.place)
-    test.evidence.functions = [(place.path.rpartition("/")[2], place.function)
-                               for place in bug.stack]
+def _located(test: TestResult, bug: Bug) -> TestResult:
+    return test.but(location=str(bug.place), functions=[
+        (place.path.rpartition("/")[2], place.function)
+        for place in bug.stack])
 
 
-def blame(test: TestResult, bug: Bug) -> None:
+def blamed(test: TestResult, bug: Bug) -> TestResult:
     """Explains a failure by a memory bug that its rerun showed."""
     if test.location and bug.kind in test.observed:
-        return  # the graded run has shown the same crash
-    _locate(test, bug)
-    test.evidence.diagnosis_label = "cause"
-    test.diagnosis = textwrap.wrap(bug.title, WIDTH)
-    test.diagnosis += bug.lines(MAX_DIAGNOSIS_ROWS - len(test.diagnosis))
-    test.evidence.line_hint = bug.line_hint
-    test.hint = bug.hint or test.hint
+        return test  # the graded run has shown the same crash
+    title = textwrap.wrap(bug.title, WIDTH)
+    return _located(test, bug).but(
+        diagnosis=title + bug.lines(MAX_DIAGNOSIS_ROWS - len(title)),
+        diagnosis_label="cause", hint=bug.hint or test.hint,
+        line_hint=bug.line_hint)
 
 
 def distinct(bugs: Sequence[Bug], explained: Sequence[Bug]) -> List[Bug]:

@@ -8,6 +8,7 @@ from typing import List, Optional, Sequence, Tuple
 
 from ..course.results import TestResult
 from ..course.spec import PEER
+from ..course.verdicts import Stuck
 from .bug import show
 from .sources import Place, Sources
 
@@ -22,25 +23,20 @@ def unanswered(test: TestResult, sources: Sources) -> List[str]:
     """Where requests wait in lab code, if the failure is that wait."""
     if not test.headline.waited:
         return []
-    from ..observed import waits  # A passing grade does not need it.
-
     # Scripted peers may hold back a client's request while they await a frame.
     only_handlers = test.kind == PEER and test.evidence.awaited_node
-    found: List[Tuple[waits.Wait, str, List[Place]]] = []
-    for node, log in test.logs.items():
-        for line in log:
-            wait = waits.Wait.parse(line[len(waits.PREFIX):]) \
-                if line.startswith(waits.PREFIX) else None
-            stack = _calls(sources.places(wait.stack)) if wait else []
-            if wait and stack and wait.ms >= MIN_WAIT_MS and \
-                    (wait.is_handler or not only_handlers) and \
-                    all(stack[0] != other[0] for _, _, other in found):
-                found.append((wait, node, stack))
+    found: List[Tuple[Stuck, List[Place]]] = []
+    for wait in test.evidence.stuck:
+        stack = _calls(sources.places(wait.stack))
+        if stack and wait.ms >= MIN_WAIT_MS and \
+                (wait.is_handler or not only_handlers) and \
+                all(stack[0] != other[0] for _, other in found):
+            found.append((wait, stack))
     found.sort(key=lambda one: -one[0].ms)
     lines: List[str] = []
-    for wait, node, stack in found[:MAX_REQUESTS]:
+    for wait, stack in found[:MAX_REQUESTS]:
         lines += [f"after {wait.ms / 1000:.1f} s, '{wait.name}' on node "
-                  f"{node} is still waiting for {wait.what}",
+                  f"{wait.node} is still waiting for {wait.what}",
                   *show("at", stack[0])]
         if len(found) == 1:
             lines += [line for caller in stack[1:2]

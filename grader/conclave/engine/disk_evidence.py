@@ -3,37 +3,69 @@
 from __future__ import annotations
 
 import copy
+import enum
 import pathlib
-import re
-from typing import Callable, Iterable, List, Optional, Sequence
+from typing import (TYPE_CHECKING, Callable, Dict, Iterable, List, Optional,
+                    Sequence)
 
+from ..common.failure import Failure
 from ..course.results import TestResult
 from ..language.scene import Scene
 from ..language.story import Step
 from ..observed.lost_entries import Fate, LostEntries
-from ..observed.disk_events import Change, Crash, DiskHistory, Error, Event
+from ..observed.disk_events import Change, Crash, DiskHistory, Event
 from ..observed.record import APPLY, Moment
 from ..processes import backtrace
 from ..observed import lost_text, disk_text
 from . import last_fault
 
+if TYPE_CHECKING:
+    from .trial import Trial
+
 DISK_LINES = 8  # the last operations of a node, among its log lines
-_ABOUT_DURABILITY = re.compile(r"\b(disks?|sync\w*|durabl\w+|power)\b")
-_ABOUT_CRASHES = re.compile(r"persist|surviv|restart|crash|recover")
+_SYNC_RULES = ("durable", "term-durable", "own-disk")
+_RESTART_RULES = ("term-kept", "vote-kept", "restarts", "damage-noticed",
+                  "one-view")
 
 
-def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
-              binary_of: Callable[[int], pathlib.Path],
-              has_raft: bool = True, steps: Iterable[Step] = (),
-              until_us: Optional[int] = None) -> None:
-    """Shows injected failures, and crashes if they can explain the failure.
+class Topic(enum.Enum):
+    """What the disks can explain about a failure, besides injected errors."""
 
-    `demand` is the text of what the test expected, and `steps` are its faults.
-    `until_us` is when the failure happened, if it was noticed only later.
+    NOTHING = enum.auto()
+    CRASHES = enum.auto()     # what they undid
+    DURABILITY = enum.auto()  # that, and what is not synced yet
+    MISSING_SYNC = enum.auto()  # the same, but only crashes that undid a write
+
+
+def topic_of(trial: Trial, rule: str, check: Optional[Failure] = None
+             ) -> Topic:
+    """`check` is the failure, if a test's check found the violation. Most
+    crashes in a test of a whole cluster have other purposes than its disks."""
+    if rule in _SYNC_RULES and check is None:
+        return Topic.MISSING_SYNC
+    if rule in (*_SYNC_RULES, "power-cut") or \
+            check and check.subject[0] == "disk":
+        return Topic.DURABILITY
+    spec = trial.spec
+    is_aimed = (spec.peers or rule and not trial.raft) and \
+        not spec._is_generated
+    if rule in _RESTART_RULES or is_aimed or spec.fault or \
+            trial.name.startswith("persistence/"):
+        return Topic.CRASHES
+    return Topic.NOTHING
+
+
+def with_disks(result: TestResult, scene: Scene, moment: Moment, topic: Topic,
+               binary_of: Callable[[int], pathlib.Path],
+               has_raft: bool = True, steps: Iterable[Step] = (),
+               until_us: Optional[int] = None) -> TestResult:
+    """Adds injected failures, and crashes if they can explain the failure.
+
+    `steps` are the test's faults. `until_us` is when the failure happened, if
+    it was noticed only later.
     """
     history = DiskHistory(scene.record.disk_lines[:moment.disk_lines])
-    is_demanded = bool(_ABOUT_DURABILITY.search(demand))
-    wants_crashes = is_demanded or _ABOUT_CRASHES.search(result.name + demand)
+    is_demanded = topic in (Topic.DURABILITY, Topic.MISSING_SYNC)
     starts = {node: time_us for time_us, node, text
               in scene.record.notes[:moment.notes]
               if text.startswith("start ")}
@@ -46,7 +78,7 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
         if lost is not None:
             return _has_affected(crash, lost)
         has_disk = has_raft or is_demanded or crash.node in writers
-        return bool(wants_crashes) and has_disk and \
+        return topic is not Topic.NOTHING and has_disk and \
             crash.time_us <= starts.get(str(crash.node), -1)
 
     def stack_text(change: Change) -> str:
@@ -56,43 +88,46 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
     unsynced = [history.changes[key] for key in moment.unsynced if is_demanded]
     unsynced = [change for change in unsynced
                 if not _is_of_recovery(change, history, scene, moment)]
-    # If the check saw a missing sync, a harmless crash explains nothing.
-    is_about_sync = "sync" in demand or bool(unsynced)
     if lost is None:
-        result.disk = disk_text.summary(
+        # If a sync is missing, a harmless crash explains nothing.
+        lacks_sync = unsynced or topic is Topic.MISSING_SYNC
+        disk = disk_text.summary(
             history, scene.ends, scene.culprit, unsynced, stack_text,
             lambda crash: can_explain(crash) and (
-                disk_text.is_harmful(crash) or not is_about_sync))
+                disk_text.is_harmful(crash) or not lacks_sync))
     else:
-        result.disk = _lost_entry_lines(lost, history, scene, unsynced,
-                                        stack_text)
-        result.evidence.entry_fate = lost.fate().value
-    result.evidence.last_fault = last_fault.describe(
-        history, scene.kills, steps, can_explain, scene.culprit,
-        moment.time_us if until_us is None else until_us)
-    result.evidence.lost_nothing = bool(result.disk) and not unsynced and \
-        not any(map(disk_text.is_harmful,
-                    disk_text.faults_in(history, can_explain)))
-    result.evidence.disk_failed = any(
-        not isinstance(one, Crash)
-        for one in disk_text.faults_in(history, lambda _: False))
-    result.evidence.disk_is_sound = scene.is_virtual and history.is_complete \
-        and not any(isinstance(event, Error) for event in history.events) \
-        and not result.evidence.disk_failed \
-        and all(text != "spoil" for _, _, text in scene.record.notes)
-    result.evidence.refused = disk_text.refusals(history, scene.culprit)
-    result.evidence.has_own_files = any(
-        not one.name.startswith("memstore.")
-        for one in history.changes.values())
-    if not (result.disk or is_demanded) or not history.is_complete:
-        return
-    lines = disk_text.timed_lines(history)
+        disk = _lost_entry_lines(lost, history, scene, unsynced, stack_text)
+    has_failed = bool(disk_text.faults_in(history, lambda crash: False))
+    has_harm = any(map(disk_text.is_harmful,
+                       disk_text.faults_in(history, can_explain)))
+    has_log = (disk or is_demanded) and history.is_complete
+    return result.but(
+        disk=disk, disk_failed=has_failed,
+        entry_fate=lost.fate().value if lost else "",
+        last_fault=last_fault.describe(
+            history, scene.kills, steps, can_explain, scene.culprit,
+            moment.time_us if until_us is None else until_us),
+        lost_nothing=bool(disk) and not unsynced and not has_harm,
+        disk_is_sound=scene.is_virtual and history.is_complete
+        and not has_failed
+        and all(text != "spoil" for _, _, text in scene.record.notes),
+        refused=disk_text.refusals(history, scene.culprit),
+        has_own_files=any(not one.name.startswith("memstore.")
+                          for one in history.changes.values()),
+        logs=_logs(result, history, scene) if has_log else result.logs)
+
+
+def _logs(result: TestResult, history: DiskHistory, scene: Scene
+          ) -> Dict[str, List[str]]:
+    """The nodes' logs, each followed by its last disk operations."""
+    logs, lines = dict(result.logs), disk_text.timed_lines(history)
     for number in scene.ids if scene.culprit is None else [scene.culprit]:
         last = [f"disk: {time_us / 1e6:.6f}  {text}"
                 for time_us, node, text in lines
                 if node == number][-DISK_LINES:]
         if last:
-            result.logs.setdefault(str(number), []).extend(last)
+            logs[str(number)] = logs.get(str(number), []) + last
+    return logs
 
 
 def _has_affected(fault: Event, lost: LostEntries) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ..course.verdicts import Evidence
+from ..course.results import TestResult
 from ..observed.disk_events import DiskHistory, Error, Sync
 from ..observed.record import Moment, Record
 
@@ -12,8 +12,8 @@ FAULTS = {"partition": "network", "link": "network", "bridge": "network",
           "crash": "crash", "pause": "pause"}
 
 
-def measure(evidence: Evidence, record: Record, until: Moment) -> None:
-    """Notes the number of frames and the kinds of fault before a failure."""
+def measured(result: TestResult, record: Record, until: Moment) -> TestResult:
+    """Adds the number of frames and the kinds of fault before a failure."""
     events = [text for time_us, text in record.orders
               if time_us <= until.time_us]
     events += [text for _, _, text in record.notes[:until.notes]]
@@ -22,5 +22,4 @@ def measure(evidence: Evidence, record: Record, until: Moment) -> None:
     if any(isinstance(one, Error) or isinstance(one, Sync) and one.has_failed
            for one in disks.events):
         faults.add("disk")
-    evidence.faults = sorted(faults - {""})
-    evidence.frame_count = until.frames
+    return result.but(faults=sorted(faults - {""}), frame_count=until.frames)

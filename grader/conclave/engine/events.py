@@ -51,8 +51,8 @@ class Pages(Protocol):
     def directory(self) -> pathlib.Path:
         ...
 
-    def write_timeline(self, scene: Scene, result: TestResult) -> None:
-        """Notes the page's name in the result."""
+    def write_timeline(self, scene: Scene, result: TestResult) -> str:
+        """Returns the page's name."""
 
     def update_report(self, result: TestResult) -> None:
         """Gives a page what the diagnosis has found since it was written."""

@@ -11,8 +11,8 @@ from ..observed.measurement import Measurement
 from .events import Pages
 
 
-def conclude(result: TestResult, measurement: Measurement,
-             pages: Optional[Pages]) -> None:
+def concluded(result: TestResult, measurement: Measurement,
+              pages: Optional[Pages]) -> TestResult:
     """Takes a run without a failure: unsafe code gets no figures."""
     figures = list(measurement.lines)
     if pages is not None:
@@ -21,11 +21,10 @@ def conclude(result: TestResult, measurement: Measurement,
         except OSError as error:
             figures.append(f"Cannot write the plot: {error.strerror}.")
         else:
-            result.evidence.plot = str(page)
+            result = result.but(plot=str(page))
             figures.append(f"Plot: {short_path(page)} (and .svg)")
-    result.evidence.figures = figures
+    result = result.but(figures=figures)
     if measurement.missed_target:
-        result.amend(status=FAILED, expected=measurement.missed_target,
-                     observed=measurement.result)
-    else:
-        result.amend(observed="\n".join([measurement.result, *figures]))
+        return result.but(status=FAILED, expected=measurement.missed_target,
+                          observed=measurement.result)
+    return result.but(observed="\n".join([measurement.result, *figures]))

@@ -70,7 +70,7 @@ def _to_remember(trial: Trial, failure: TestResult) -> Remembered:
 def _recheck(trial: Trial, passed: TestResult, due: Sequence[Remembered],
              run_once: Run) -> TestResult:
     """Returns the first failure of the further runs, or else `passed`."""
-    seeds, timings = passed.seeds, 0
+    seeds, timings, seconds = passed.seeds, 0, passed.seconds
     retimed = [failure for failure in due if failure.schedule][:MAX_RETIMED]
     with tempfile.TemporaryDirectory(prefix="cv-recheck-") as directory:
         further = _other_seeds(trial, due)
@@ -82,7 +82,7 @@ def _recheck(trial: Trial, passed: TestResult, due: Sequence[Remembered],
         for other in further:
             result = run_once(
                 replace(other, brief=True, trace=False, html=None))
-            passed.seconds += result.seconds
+            seconds += result.seconds
             if not result.counts:
                 return result
             if not result.passed:
@@ -95,8 +95,7 @@ def _recheck(trial: Trial, passed: TestResult, due: Sequence[Remembered],
             f"Now {seeds + timings} runs passed")
     if timings:
         text += f"; {timings} of them had the same faults with other timings"
-    passed.evidence.recheck = f"{text}."
-    return passed
+    return passed.but(recheck=f"{text}.", seconds=seconds)
 
 
 def _explained(trial: Trial, brief: TestResult, due: Sequence[Remembered],
@@ -112,7 +111,7 @@ def _explained(trial: Trial, brief: TestResult, due: Sequence[Remembered],
     if result.passed:  # The node does not behave the same twice.
         return brief
     if trial.retiming or brief.seed not in (failure.seed for failure in due):
-        result.evidence.notes.insert(0, note)
+        return result.but(notes=[note, *result.evidence.notes])
     return result
 
 

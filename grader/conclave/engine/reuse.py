@@ -74,8 +74,7 @@ class Reuse:
                 return None
             if not unpacker.eof:
                 self._cut.setdefault(lab, {})[_script(trial)] = entry[1]
-        return dataclasses.replace(TestResult.from_data(entry[0]), reused=True,
-                                   seconds=0.0)
+        return TestResult.from_data(entry[0]).but(reused=True, seconds=0.0)
 
     def keep(self, trial: Trial, result: TestResult) -> None:
         """Stores a pass, and forgets an earlier pass after a failure. A pass

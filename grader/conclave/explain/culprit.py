@@ -36,24 +36,25 @@ _STORE_LAB = "4-persistence"
 
 
 def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
-        live: Callable[[str], None]) -> None:
-    """Sets the failure's `culprit`, unless the experiment cannot be made."""
+        live: Callable[[str], None]) -> Grade:
+    """Adds the failure's `culprit`, unless the experiment cannot be made."""
     lab, failure = reported(grade) or (None, None)
     if lab is None or failure is None or grade.interrupted or not lab.is_begun:
-        return
+        return grade
     if failure.verdict.ran_away or any(run.compile_errors for run in lab.runs):
-        return
+        return grade
     recipe = builder.recipes.get((lab.name, failure.stack))
     by_run = {(trial.name, trial.stack, trial.world): trial
               for trial in trials}
     trial = by_run.get((failure.name, failure.stack, failure.world))
     if recipe is None or trial is None:
-        return
+        return grade
     # A grade without diagnosis, such as an official one, records no scripts.
     can_repeat = trial.scripts and trial.world == SIM
     has_wrong_vote = _has_wrong_vote(failure, trial, recipe)
     if not (can_repeat or has_wrong_vote):
-        return
+        return grade
+    culprit = None
     with contextlib.suppress(GraderError, BadSubmission, OSError), \
             tempfile.TemporaryDirectory("-mixed", dir=builder.folder) as work:
         build = MixedBuild(builder, recipe, pathlib.Path(work))
@@ -61,13 +62,14 @@ def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
                    if name != lab.folder and build.differs(name)]
         if earlier and can_repeat:
             live(f"trying {failure.name} on the reference solution")
-            failure.culprit = _search(build, trial, earlier, lab.folder)
-        if has_wrong_vote and not failure.culprit and \
+            culprit = _search(build, trial, earlier, lab.folder)
+        if has_wrong_vote and not culprit and \
                 VOTING_LAB not in build.solutions:
-            failure.culprit = VOTING_LAB
-    if failure.culprit == VOTING_LAB and \
-            failure.evidence.wrong_voter is not None:
-        failure.hint = ""  # It is about the test's own lab.
+            culprit = VOTING_LAB
+    blamed = failure.but(culprit=culprit)
+    if culprit == VOTING_LAB and failure.evidence.wrong_voter is not None:
+        blamed = blamed.but(hint="")  # It is about the test's own lab.
+    return grade.with_result(failure, blamed)
 
 
 def _has_wrong_vote(failure: TestResult, trial: Trial, recipe: Recipe) -> bool:

@@ -6,7 +6,7 @@ from __future__ import annotations
 import contextlib
 import pathlib
 from dataclasses import replace
-from typing import Callable, Collection, Dict, List, Optional, Sequence
+from typing import Callable, Collection, Dict, List, Optional, Sequence, Tuple
 
 from ..common import switches
 from ..course.results import OWN, Grade, LabResult, Run, TestResult
@@ -37,12 +37,11 @@ def from_sources(grade: Grade, build: Build) -> Grade:
     """Adds what needs no replay: each failure's line, and the compiler's
     warnings."""
     builder = build.builder
-    grade = with_copied_failures(grade)
     sources = Sources(builder.sources)
     for test in _failed(grade):
-        explain.explain(test, sources)
-        hints.withhold(test)
-        _update_page(build, test)
+        explained = hints.withheld(explain.explained(test, sources))
+        grade = grade.with_result(test, explained)
+        _update_page(build, explained)
     return replace(grade, compiled=own_warnings.in_output(
         "".join(builder.messages), str(builder._shown(builder.folder))))
 
@@ -52,35 +51,28 @@ def by_replays(grade: Grade, build: Build, check: Check,
                live: Callable[[str], None]) -> Grade:
     """Adds memory bugs, the lab to blame, suspects, and the warnings.
     `changed` gives the functions that the student has edited lately."""
-    grade = with_copied_failures(grade)
-    failed = _failed(grade)
     checks = MemoryChecks(Sources(build.builder.sources), live)
     explained: List[Bug] = []
     try:
         for lab in () if grade.interrupted or grade.ran_away else grade.labs:
-            bug = _check_memory(lab, build, checks, check)
+            failure, bug = _check_memory(lab, build, checks, check)
+            if failure is None or bug is None:
+                continue
             # Only the first failure is certain to be on the last screen.
-            earlier = grade.labs[:grade.labs.index(lab)]
-            if bug and all(map(_has_passed, earlier)):
+            if all(map(_has_passed, grade.labs[:grade.labs.index(lab)])):
                 explained.append(bug)
-        if failed and not explained and switches.is_on(switches.SUSPECTS):
+            grade = grade.with_result(
+                failure, hints.withheld(explain.blamed(failure, bug)))
+        if _failed(grade) and not explained and \
+                switches.is_on(switches.SUSPECTS):
             from . import culprit, suspects
-            culprit.add(grade, build.builder, build.trials, live)
-            suspects.add(grade, build.builder, build.trials, changed)
+            grade = culprit.add(grade, build.builder, build.trials, live)
+            grade = suspects.add(grade, build.builder, build.trials, changed)
     except KeyboardInterrupt:
         checks.notices.append("The diagnosis was interrupted.")
-    for test in failed:
+    for test in _failed(grade):
         _update_page(build, test)
     return _with_warnings(grade, build, checks, explained)
-
-
-def with_copied_failures(grade: Grade) -> Grade:
-    """An equal grade whose failures may be filled in."""
-    def copied(test: TestResult) -> TestResult:
-        return test if test.passed else test.but(evidence=replace(
-            test.evidence, short=dict(test.evidence.short)))
-
-    return replace(grade, labs=[lab.map(copied) for lab in grade.labs])
 
 
 def _failed(grade: Grade) -> List[TestResult]:
@@ -98,29 +90,25 @@ def _update_page(build: Build, test: TestResult) -> None:
 
 
 def _check_memory(lab: LabResult, build: Build, checks: MemoryChecks,
-                  check: Check) -> Optional[Bug]:
-    """Returns the bug that explains the lab's failure, if there is one."""
+                  check: Check) -> Tuple[Optional[TestResult], Optional[Bug]]:
+    """Returns the lab's failure, and the bug that explains it."""
     trials = build.trials
     job = job_for(lab, build.builder, trials)
     if job is None:
-        return None
+        return None, None
     if _is_quick_pass(job, build.builder, trials):
         if not build.order.is_for_learn:
             checks.notices.append(_SKIPPED)
-            return None
+            return None, None
         if trials[0].spec.graded and not lab.max_score:  # a worked example
-            return None
+            return None, None
     known = len(checks.bugs)
     bug = check(checks, job)
     if len(checks.bugs) > known:
         _marker(job).touch()
     elif len(trials) > 1:
         _marker(job).unlink(missing_ok=True)
-    if job.failure is None or bug is None:
-        return None
-    explain.blame(job.failure, bug)
-    hints.withhold(job.failure)
-    return bug
+    return job.failure, bug
 
 
 def _with_warnings(grade: Grade, build: Build, checks: MemoryChecks,

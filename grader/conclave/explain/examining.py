@@ -63,8 +63,8 @@ def _with_checks(grade: Grade, build: Build, student: Student,
 
 def _with_shorter_failure(grade: Grade, build: Build,
                           live: Callable[[str], None]) -> Grade:
-    order, copy = build.order, diagnose.with_copied_failures(grade)
-    lab, failure = telling.reported(copy) or (None, None)
+    order = build.order
+    lab, failure = telling.reported(grade) or (None, None)
     if lab is None or failure is None or lab.counted.compile_errors or \
             order.repeat > 1 or order.first_seeds or order.trace_hash:
         return grade
@@ -72,6 +72,6 @@ def _with_shorter_failure(grade: Grade, build: Build,
         if (trial.name, trial.stack) == (failure.name, failure.stack):
             from . import extra_runs
             live(f"examining {failure.name}")
-            extra_runs.shorten(failure, trial)
-            break
-    return copy
+            return grade.with_result(failure,
+                                     extra_runs.shortened(failure, trial))
+    return grade

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Callable, List, Optional, Sequence, Tuple, TypeVar
 
 from ..common.failure import GraderError
-from ..course import causes, tasks
+from ..course import tasks
 from ..course.results import LabResult, TestResult
 from ..course.spec import EXPLORATION, SIM, Test
 from ..course import hints
@@ -28,20 +28,21 @@ _TICK_S = 0.2
 _Value = TypeVar("_Value")
 
 
-def shorten(failure: TestResult, trial: Trial) -> None:
-    """Makes a generated test's result describe the seed that fails in the
-    same way after the fewest steps. A randomized test is already shrunk."""
+def shortened(failure: TestResult, trial: Trial) -> TestResult:
+    """A generated test's result for the seed that fails in the same way after
+    the fewest steps. A randomized test is already shrunk."""
     if trial.spec.seeds == 1 or trial.spec.kind == EXPLORATION \
             or failure.world != SIM or failure.verdict.ran_away \
             or failure.evidence.step_count <= FEW_STEPS:
-        return
+        return failure
     shorter = _in_worker(lambda: _shortest(failure, trial))
-    if shorter is not None:
-        failure.amend(expected=shorter.expected, check=shorter.verdict.check,
-                      observed=shorter.verdict.observed)
-        failure.evidence = replace(shorter.evidence, advice=failure.advice)
-        failure.seed, failure.replay = shorter.seed, shorter.replay
-        hints.withhold(failure)
+    if shorter is None:
+        return failure
+    return hints.withheld(failure.but(
+        expected=shorter.expected, observed=shorter.verdict.observed,
+        check=shorter.verdict.check, cited=shorter.verdict.cited,
+        evidence=shorter.evidence, advice=failure.advice, seed=shorter.seed,
+        replay=shorter.replay))
 
 
 def _shortest(failure: TestResult, trial: Trial) -> Optional[TestResult]:
@@ -68,7 +69,7 @@ def _shortest(failure: TestResult, trial: Trial) -> Optional[TestResult]:
 
 def _kind(result: TestResult) -> Tuple[object, ...]:
     """The rule or check that failed, and all that a score can depend on."""
-    return (causes.key_of(result.as_json()), result.status, result.held,
+    return (result.broken, result.checked_at, result.status, result.held,
             result.own, result.verdict.violated, result.verdict.defect)
 
 
@@ -93,8 +94,7 @@ def first_failing(trials: Sequence[Trial], _past: Optional[str] = None
         for trial in trials:
             result = workers.run(replace(trial, brief=True, html=None))
             if result.counts and not result.passed:
-                result = workers.run(trial)  # with the evidence
-                hints.withhold(result)
+                result = hints.withheld(workers.run(trial))  # with evidence
                 if telling.came_across(result) != _past:
                     return result if did_fail(result) else None
         return None

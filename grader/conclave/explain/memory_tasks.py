@@ -96,7 +96,7 @@ class MemoryTasks:
         runs = [replace(run, tests=[
             self._latest[test.name, run.stack]
             if (test.name, run.stack) in self._latest
-            else replace(test, status=PASSED if test.was_run else test.status)
+            else test.but(status=PASSED if test.was_run else test.status)
             for test in run.tests]) for run in lab.runs]
         return replace(lab, runs=award(runs))
 

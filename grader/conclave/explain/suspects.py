@@ -17,6 +17,7 @@ from ..common.failure import CRASHED, GraderError
 from ..course import kit, tasks
 from ..course.results import Grade, LabResult, TestResult
 from ..course.spec import SIM
+from ..course.verdicts import Suspect
 from ..diagnosis import coverage, ranking, relevance
 from ..diagnosis.sources import short_path
 from .telling import (assignment, is_problem, is_unwritten,
@@ -33,41 +34,37 @@ MAX_STEPS = 60_000            # of the other tests together; see Replay.steps
 
 def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
         changed: Callable[[LabResult], Collection[str]] = lambda lab: ()
-        ) -> None:
+        ) -> Grade:
     """A crash gets no suspects if its line is known. A call of node_fatal
     does, because it usually detects a bug that is elsewhere."""
     lab, failure = reported(grade) or (None, None)
     if lab is None or failure is None or grade.interrupted:
-        return
+        return grade
     if failure.location and failure.headline.status == CRASHED:
-        return
+        return grade
     try:
         spectrum = _measure(lab, failure, builder, trials)
     except (Unavailable, GraderError, OSError):
-        return
-    if spectrum is not None:
-        spectrum = replace(spectrum, changed=frozenset(changed(lab)))
-        failure.suspects = describe(spectrum, {
-            stage: short_path(folder)
-            for stage, (folder, _) in builder.sources.items()})
-        lines = [suspect.line for suspect in ranking.rank(spectrum)]
-        failure.evidence.short["suspects"] = [
-            f"{line.function} ({os.path.basename(line.file)}:{line.number})"
-            for line in lines]
-        if lines:
-            failure.evidence.functions = [
-                (os.path.basename(line.file), line.function) for line in lines]
+        return grade
+    if spectrum is None:
+        return grade
+    spectrum = replace(spectrum, changed=frozenset(changed(lab)))
+    found = ranked(spectrum, {stage: short_path(folder) for stage, (folder, _)
+                              in builder.sources.items()})
+    functions = [(os.path.basename(one.path), one.function) for one in found]
+    return grade.with_result(failure, failure.but(
+        suspects=found, functions=functions or failure.evidence.functions))
 
 
-def describe(spectrum: ranking.Spectrum, directories: Dict[str, str]
-             ) -> List[str]:
-    """The lines of the report. `directories` maps each lab to its path."""
-    rows = []
+def ranked(spectrum: ranking.Spectrum, directories: Dict[str, str]
+           ) -> List[Suspect]:
+    """`directories` maps each lab to its path."""
+    found = []
     for suspect in ranking.rank(spectrum):
         stage, file = suspect.line.file.split("/")
-        rows.append(f"{directories[stage]}/{file}:{suspect.line.number}  "
-                    f"{suspect.line.function}")
-    return rows
+        found.append(Suspect(f"{directories[stage]}/{file}",
+                             suspect.line.number, suspect.line.function))
+    return found
 
 
 def _measure(lab: LabResult, failure: TestResult, builder: Builder,

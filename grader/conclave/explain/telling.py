@@ -9,8 +9,8 @@ step is written and one of its tests of that rule has failed.
 Among a step's failures, a crash comes first, because it names its line. A test
 that checks the cause of other failures comes before its symptoms (symptom_of).
 
-A test of a file that nobody has begun says that alone, and a randomized test
-that fails without any fault or request says only that nothing works.
+A randomized test that fails without any fault or request says only that
+nothing works.
 One that names what went wrong says more than one that waited in vain.
 Otherwise the step's list gives the order. Of the tests that it does not list,
 a short run with few kinds of fault comes first. A test goes to the end of the
@@ -20,7 +20,6 @@ list if one that it names with behind= fails too.
 from __future__ import annotations
 
 import pathlib
-import re
 import sys
 from typing import Iterator, List, Optional, Sequence, Set, Tuple
 
@@ -31,8 +30,6 @@ from ..course.spec import EXPLORATION, _original_name
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 _FRAMES_PER_STEP = 10  # A reader skips most frames and commands.
-# The header that says what a test demands.
-_HEADER = re.compile(r"\blabs/[\w-]+/(\w+)\.h\b")
 
 
 def most_telling(lab: LabResult, safety_first: bool = False
@@ -127,7 +124,7 @@ def earliest(lab: LabResult, tests: Sequence[TestResult]
         return (not test.counts, came_across(test) in explained,
                 order.index(task), test.headline.status != CRASHED,
                 test.excused, test.name not in causes,
-                *_says_little(test, lab.untouched), place, _effort(test))
+                *_says_little(test), place, _effort(test))
 
     return min(tests, key=rank)
 
@@ -207,10 +204,7 @@ def assignment(lab: LabResult) -> pathlib.Path:
     return ROOT / "labs" / lab.folder / "README.md"
 
 
-def _says_little(test: TestResult, untouched: Sequence[str]
-                 ) -> Tuple[bool, ...]:
+def _says_little(test: TestResult) -> Tuple[bool, ...]:
     """What sorts a test behind others; of equals the first stays first."""
-    about = _HEADER.search(test.rule)
-    to_do = about is not None and f"{about[1]}.c" in untouched
     has_no_scenario = test.kind == EXPLORATION and len(test.story) <= 1
-    return to_do, has_no_scenario, test.headline.waited
+    return has_no_scenario, test.headline.waited

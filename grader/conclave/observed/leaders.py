@@ -129,6 +129,7 @@ class LeaderChecks:
                         f"{node} had applied: frame {frame.n} shows that the "
                         f"leader's entry {index} is from term {term}",
                         act.index,
+                        frames=(frame.n,),
                     )
 
 

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
-from typing import Any, Collection, Iterable, List, Optional, Sequence, Set, Tuple
+from typing import Any, Collection, Iterable, List, Optional, Sequence, Tuple
 
+from ..course.verdicts import FrameLine
 from .frames import OUTCOMES, Frame, Method, field_texts, method_name
 
 SHOWN_LAST = 12       # kinds of frames in a report: those seen last
 _COMPARED = 5000      # the last frames: alike ones are counted among them
 SHOWN_EVIDENCE = 8    # and the first ones of those that prove it
 _SHOWN_TERMS = 6      # of the entries in one message
-_NAMED = re.compile(r"\bframes? (\d+)")
-_LISTED = re.compile(r"[> ] *(\d+) +\d+\.\d+  ")
 _RAFT = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT,
          Method.PRE_VOTE, Method.TIMEOUT_NOW)
 
@@ -26,12 +24,7 @@ def frame_lines(frames: Sequence[Frame]) -> List[Timed]:
             for one in frames if one.type not in ("PING", "PONG")]
 
 
-def named_in(*sentences: str) -> Set[int]:
-    """The numbers of frames that sentences name: "in frame 3"."""
-    return {int(number) for text in sentences for number in _NAMED.findall(text)}
-
-
-def evidence_lines(frames: Sequence[Frame], proof: Iterable[int]) -> List[str]:
+def evidence_lines(frames: Sequence[Frame], proof: Iterable[int]) -> List[FrameLine]:
     """For a report: the last frames, of those that are alike the last one, and
     those that prove it, marked by >."""
     marked = set(sorted(set(proof))[:SHOWN_EVIDENCE])
@@ -41,31 +34,22 @@ def evidence_lines(frames: Sequence[Frame], proof: Iterable[int]) -> List[str]:
     alike = Counter(kinds.values())
     last = {kind: n for n, kind in kinds.items()}
     shown = marked.union(sorted(last.values())[-SHOWN_LAST:])
-    lines: List[str] = []
+    lines: List[FrameLine] = []
     left_out = 0
     for one in told:
         if one.n not in shown:
             left_out += 1
             continue
         if left_out:
-            lines.append(f"      ({left_out} more)")
+            lines.append(FrameLine(f"      ({left_out} more)"))
             left_out = 0
         mark = ">" if one.n in marked else " "
         count = alike[kinds.get(one.n, ())]
-        lines.append(f"{mark}{one.n:4} {one.time_us / 1e6:8.3f}  "
-                     f"{describe(one)}"
-                     + (f"  (one of {count} similar)" if count > 1 else ""))
+        text = f"{mark}{one.n:4} {one.time_us / 1e6:8.3f}  {describe(one)}"
+        if count > 1:
+            text += f"  (one of {count} similar)"
+        lines.append(FrameLine(text, one.n, one.n in marked))
     return lines
-
-
-def without_frames(lines: Sequence[str], numbers: Set[int]) -> List[str]:
-    """Removes some frames from the result of evidence_lines()."""
-    kept = []
-    for line in lines:
-        listed = _LISTED.match(line)
-        if not (listed and int(listed[1]) in numbers):
-            kept.append(line)
-    return kept
 
 
 def _kind(frame: Frame) -> Tuple[Any, ...]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Collection, Dict, List, NamedTuple, Sequence, Tuple
 
 from ..language.cluster import Cluster
-from ..observed.listing import named_in
 from ..observed.record import Violation
 from ..picture.view import View
 from ..scenarios import narration, rules
@@ -114,7 +113,7 @@ class Recorder:
     async def _outcome(self, player: Player) -> Outcome:
         violations = rules.violations(player)
         cited = [number for one in shown(self._scenario, violations)
-                 for number in named_in(one.expected, one.observed)]
+                 for number in one.frames]
         is_intended = not (player.impossible or player.unmet)
         film, self._film = self._film, []
         return Outcome(

@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 class PageDirectory:
     directory: pathlib.Path
 
-    def write_timeline(self, scene: Scene, result: TestResult) -> None:
+    def write_timeline(self, scene: Scene, result: TestResult) -> str:
         from . import timeline
-        timeline.write_page(self.directory, scene, result)
+        return timeline.write_page(self.directory, scene, result)
 
     def update_report(self, result: TestResult) -> None:
         from . import timeline

@@ -93,14 +93,16 @@ def violations(player: Player) -> List[Violation]:
         "a follower acknowledges only entries that are in its log",
         f"node {one.frm} acknowledged an entry to node {one.to}"
         + (f" in frame {one.n}" if watched != "match-true" else "")
-        + ", after a newer leader had replaced it")
+        + ", after a newer leader had replaced it",
+        frames=(one.n,) if watched != "match-true" else ())
         for one in player.net.false_replies[:1]]
     for rule in player.scenario.profile.lab.rules:
         breach = rule.judge(player.c)
         if breach:
             found.append(Violation(
                 0, breach.node or 0, rule.name, breach.expected, breach.seen
-                + "".join(f" (frame {one})" for one in breach.frames[:2])))
+                + "".join(f" (frame {one})" for one in breach.frames[:2]),
+                frames=tuple(breach.frames)))
     try:
         found += history.violations(player)
     except Failure as failure:  # No store gives such a reply.

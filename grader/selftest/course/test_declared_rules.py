@@ -47,11 +47,10 @@ class Scoring(unittest.TestCase):
         made = trial.Trial(spec, "election/declares", "own", ROOT, ROOT, 1, "",
                            raft=True, sanitized=False, trace=False)
         self.assertFalse(made.ends_with("vote-once"))
-        result = trial.blank(made)
-        verdict.judge(spec, result,
-                      Failure("", "", rule="A rule", broken="vote-once"))
-        verdict.close(spec, result, None)
-        return result
+        result = verdict.judged(
+            spec, trial.blank(made),
+            Failure("", "", rule="A rule", broken="vote-once"))
+        return verdict.closed(spec, result, None)
 
     def test_explains_changes_the_report_but_not_the_result(self):
         declared = self.judged(declares.conclave_test)

@@ -69,9 +69,11 @@ class Verdicts(unittest.TestCase):
             again = results.TestResult.from_data(data)
             self.assertEqual(again.verdict, result.verdict)
             self.assertEqual(again.as_json(), result.as_json())
-        for holder in result, result.verdict:
+        for holder, name in ((result, "status"), (result, "hint"),
+                             (result, "seed"), (result.verdict, "status"),
+                             (result.evidence, "hint")):
             with self.assertRaises(AttributeError):
-                holder.status = "passed"
+                setattr(holder, name, "passed")
 
 
 class Causes(unittest.TestCase):

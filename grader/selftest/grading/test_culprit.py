@@ -123,17 +123,19 @@ class WrongVote(unittest.TestCase):
                guests=(), world="sim", scripts="a directory", **more):
         """The culprit and the hint. `found` is the experiment's result."""
         test = result("failed", **{"wrong_voter": 1, "hint": "Hint", **more})
+        test = test.but(world=world)
         lab = LabResult("replication", "", {}, [Run(OWN, [test])],
                         folder=own[-1])
         recipe = mock.Mock(copies=list(map(pathlib.Path, own)))
         builder = mock.Mock(recipes={(lab.name, OWN): recipe}, folder=None)
         trial = mock.Mock(stack=OWN, world=world, guests=guests,
                           scripts=scripts)
-        trial.name, test.world = test.name, world
+        trial.name = test.name
         build = mock.Mock(solutions=solutions, differs=lambda lab: differs)
         with mock.patch.multiple(culprit, MixedBuild=lambda *_: build,
                                  _search=lambda *_: found):
-            culprit.add(Grade([lab], 1, ""), builder, [trial], lambda _: None)
+            test, = culprit.add(Grade([lab], 1, ""), builder, [trial],
+                                lambda _: None).tests()
         return test.culprit, test.hint
 
     def test_the_experiment_decides_if_lab_2_has_a_solution(self):

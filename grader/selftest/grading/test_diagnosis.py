@@ -69,8 +69,7 @@ def failure(observed: str, *lines: int) -> Result:
     test = Result("rpc/a", "", "A", "peer", "own", 1, 1, "", status="crashed",
                   observed=f"{observed} ({frames[0].strip()})",
                   logs={"1": frames[-16:]})
-    explain.explain(test, OWN_CODE)
-    return test
+    return explain.explained(test, OWN_CODE)
 
 
 class Places(unittest.TestCase):
@@ -232,8 +231,8 @@ class Reports(unittest.TestCase):
                 ("stack-buffer-overflow / at 1-rpc/rpc.c:9", "the index"),
                 (freed + "1-rpc/rpc.c:11", "realloc"),
                 (freed + "1-rpc/rpc.c:9", "still points")):
-            test = failure("crashed", 9)
-            explain.blame(test, Bug.parse(finding, OWN_CODE))
+            test = explain.blamed(failure("crashed", 9),
+                                  Bug.parse(finding, OWN_CODE))
             self.assertIn(hint, test.evidence.line_hint or test.hint)
 
     def test_warnings_fit_and_show_both_kinds(self):

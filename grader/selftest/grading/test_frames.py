@@ -136,7 +136,8 @@ class TheRecord(unittest.TestCase):
             body = b"seldom" if n == 3 else b"often"
             self.record.feed(line_of(n, 1, 2, "REQUEST", 32, n, encode_request(
                 ECHO, body=body, budget_ms=n)))
-        seldom, between, often = evidence_lines(self.record.frames, [])[1:]
+        seldom, between, often = (
+            line.text for line in evidence_lines(self.record.frames, [])[1:])
         self.assertIn('"seldom"', seldom)
         self.assertIn("(95 more)", between)
         self.assertTrue(often.endswith('body "often"  (not delivered)  '
@@ -150,11 +151,13 @@ class TheRecord(unittest.TestCase):
         self.assertFalse(self.record.is_up(1, 2))
 
     def test_a_violation_is_passed_on(self):
-        self.record.feed("V 10 2 vote-once one vote in a term | two: 1 and 3")
+        self.record.feed(
+            "V 10 2 vote-once@7#4#6 one vote in a term | two: 1 and 3")
         (found,) = self.violations
         self.assertEqual((found.node, found.expected, found.observed),
                          (2, "one vote in a term", "two: 1 and 3"))
-        self.assertEqual(found.rule, "vote-once")
+        self.assertEqual((found.rule, found.entry, found.frames),
+                         ("vote-once", 7, (4, 6)))
 
     def test_marks_garbage_and_unknown_lines(self):
         for line in ("ok", "M 5 settle-1", "G 6 5 1 2 77 00ff", "B 7 2 start 1"):

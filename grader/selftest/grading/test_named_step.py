@@ -13,6 +13,7 @@ from after_grade import learn_outcome, show
 from conclave.course import tasks
 from conclave.course.results import (ON_REFERENCE, OWN, Grade, LabResult, Run,
                                      TestResult)
+from conclave.course.verdicts import Suspect
 from conclave.explain import telling
 from conclave.locate import failure_lead, locating
 from conclave.locate.workspace import Workspace
@@ -21,7 +22,8 @@ from paths import ROOT
 
 LAB = ROOT / "labs/2-election"
 LABELS = [task.label for task in tasks.of_lab(LAB)]
-SUSPECT = {"suspects": ["labs/2-election/election.c:9  await_vote"],
+SUSPECT = {"suspects": [Suspect("labs/2-election/election.c", 9,
+                                "await_vote")],
            "functions": [("election.c", "a_helper"),
                          ("election.c", "await_vote")]}
 
@@ -93,7 +95,8 @@ class LastLines(unittest.TestCase):
             self.assertIn("Run: make learn LAB=election", output.getvalue())
 
     def test_the_violated_rule_chooses_among_the_steps_of_a_suspect(self):
-        suspect = {"suspects": ["election.c:9  start_campaign"], "part": "C",
+        suspect = {"suspects": [Suspect("election.c", 9, "start_campaign")],
+                   "part": "C",
                    "functions": [("election.c", "await_timeout"),
                                  ("election.c", "start_campaign")]}
         self.assert_leads(

@@ -50,16 +50,13 @@ class Seeds(WithMemory):
         self.ran = []
 
         def run_once(run):
-            result = blank(run)
-            result.amend(status=PASSED)
+            result = blank(run).but(status=PASSED)
             for seed in range(run.seed, run.seed + run.seeds):
                 self.ran.append(seed)
                 if seed in failing:
-                    result.seed = seed
-                    result.amend(status=status)
+                    result = result.but(seed=seed, status=status)
                     break
-            result.seeds = self.ran[-1] - run.seed + 1
-            return result
+            return result.but(seeds=self.ran[-1] - run.seed + 1)
 
         return recheck.run(trial, run_once)
 

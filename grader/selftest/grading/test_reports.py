@@ -14,6 +14,7 @@ from conclave import cli
 from conclave.common.failure import GraderError
 from conclave.course import discover, results
 from conclave.course.results import (Grade, LabResult, Run, TestResult)
+from conclave.course.verdicts import FrameLine
 from conclave.engine.verdict import exit_status
 from conclave.reports.report import Report
 from conclave.submissions.make_output import NotBuilt, blame
@@ -125,7 +126,7 @@ class Scores(unittest.TestCase):
             Run("reference", [result("a", 2), result("b", 2)])])
         self.assertEqual((lab.counted.stack, lab.score), ("reference", 4))
         self.assertEqual(lab.as_json()["stacks"], {"own": 2, "reference": 4})
-        lab.runs[1].tests[0].amend(status="failed")
+        lab.runs[1].tests[0] = result("a", 2, "failed")
         self.assertEqual(lab.counted.stack, "own")
 
 
@@ -133,7 +134,7 @@ class Files(Folder):
     TESTS = (result("a", 2), result(
         "b", 3, "failed", part="B", rule="the book", expected="<yes>",
         observed="no\x1b[31m & \0 never", hint="Look.", story=["1. it began"],
-        frames=["  0.100  1 -> 2"], logs={"1": ["said"]}),
+        listed_frames=[FrameLine("  0.100  1 -> 2")], logs={"1": ["said"]}),
         result("c", 1, "grader_error", observed="our fault"))
 
     def test_json(self):

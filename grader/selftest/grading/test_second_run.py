@@ -35,7 +35,7 @@ def grade(failing, skippable):
     def act(what):
         result = blank(what)
         fails = (what.name, what.stack) in failing
-        result.amend(status="failed" if fails else "passed")
+        result = result.but(status="failed" if fails else "passed")
         return result
 
     trials = [dataclasses.replace(trial(name), name=f"{lab}/{name}",

@@ -25,16 +25,15 @@ async def made(c):
 
 def judged(name, failure):
     result = TestResult(name, "", "A", "peer", "own", 1, 1, "")
-    verdict.judge(made.conclave_test, result, failure)
-    return result
+    return verdict.judged(made.conclave_test, result, failure)
 
 
 class Advice(unittest.TestCase):
     def test_a_second_failure_does_not_replace_the_hint(self):
         for hint in "The rule's hint.", "":
             result = judged("a/b", Failure("", "", hint=hint, broken="rule"))
-            verdict.close(made.conclave_test, result,
-                          Failure("", "", hint="Another hint."))
+            result = verdict.closed(made.conclave_test, result,
+                                    Failure("", "", hint="Another hint."))
             self.assertEqual(result.hint, hint)
 
     def test_a_harm_comes_from_the_rule_or_from_a_marked_check(self):

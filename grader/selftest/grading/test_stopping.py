@@ -40,12 +40,12 @@ def act(what):
     name = what.spec.name
     if name.endswith("_if_own") and what.stack != "own":
         name = "passes"
-    result.amend(own=what.spec.name == "counts_twice")
+    result = result.but(own=what.spec.name == "counts_twice")
     if name.startswith("hangs"):
         time.sleep(600)
     fails = name.startswith(("fails", "loops"))
-    result.amend(status="failed" if fails else "passed",
-                 looped=name.startswith("loops"))
+    result = result.but(status="failed" if fails else "passed",
+                        looped=name.startswith("loops"))
     return result
 
 

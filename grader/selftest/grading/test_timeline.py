@@ -269,11 +269,11 @@ class Index(unittest.TestCase):
     def test_all_tests_are_listed_and_pages_linked(self):
         bad = result(name="election/a")
         good = result(name="election/b", status="passed")
-        grade = Grade([LabResult("election", "Lab <2>", {}, [
-            Run("own", [bad, good])])], 1, "labs")
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
-            timeline.write_page(folder, make_scene(50), bad)
+            bad = bad.but(page=timeline.write_page(folder, make_scene(50), bad))
+            grade = Grade([LabResult("election", "Lab <2>", {}, [
+                Run("own", [bad, good])])], 1, "labs")
             index_page.write_index(folder, grade)
             text = (folder / "index.html").read_text(encoding="utf-8")
             links = re.findall('href="([^"]*)"', text)

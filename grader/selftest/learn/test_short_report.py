@@ -13,6 +13,7 @@ from after_grade import learn_outcome
 from conclave.common.failure import FAILED
 from conclave.course import results
 from conclave.course.file_account import Note
+from conclave.course.verdicts import Exchanged, FrameLine, Suspect
 from conclave.explain import diagnose
 from conclave.learn import fitting, earlier_labs, notices
 from conclave.learn.check import Outcome
@@ -38,12 +39,13 @@ def random_failure(rng):
     lists = {name: [line(f"{name}{at}")
                     for at in range(rng.choice([0, 2, 5, 24]))]
              for name in LISTS}
+    lists["short_messages"] = list(map(Exchanged, lists.pop("messages")))
     waits = [line(f"wait{at}") for at in range(rng.randint(0, 4))]
     return results.TestResult(
         "election/adopts_term", "A title", "A", "peer", "own", 1, 1, "replay",
         status=FAILED, expected=line("expected", 15),
-        observed=line("actual", 15), frames=[line("frame")], hint="the fix",
-        short={"waits": waits}, **lists)
+        observed=line("actual", 15), listed_frames=[FrameLine(line("frame"))],
+        hint="the fix", waits=waits, **lists)
 
 
 def grade_of(test):
@@ -92,8 +94,8 @@ class Fitting(unittest.TestCase):
         test = results.TestResult(
             "a/b", "", "A", "peer", "own", 1, 1, "", status=FAILED,
             story=[f"{at}. step" for at in range(1, 30)], own_log=["mine"],
-            fault_steps=["2. step"], suspects=["a.c:1  f"], state=["table"],
-            short={"waits": ["f waits"], "suspects": ["f (a.c:1)"]})
+            fault_steps=["2. step"], state=["table"], waits=["f waits"],
+            suspects=[Suspect("labs/a.c", 1, "f")])
         lines = fitting.fit(short_report.parts_of(test, Workspace()), 80, 8)
         self.assertEqual([line.text for line in lines], [
             "  suspects  f (a.c:1)",
@@ -107,8 +109,9 @@ class Fitting(unittest.TestCase):
 
     def test_a_cited_message_outlasts_a_newer_one(self):
         test = results.TestResult(
-            "a/b", "", "A", "peer", "own", 1, 1, "", observed="see frame 2",
-            messages=["old [frames 1, 2]", "new [frame 3]"])
+            "a/b", "", "A", "peer", "own", 1, 1, "", observed="a", cited=(2,),
+            short_messages=[Exchanged("old [frames 1, 2]", [1, 2]),
+                            Exchanged("new [frame 3]", [3])])
         lines = fitting.fit(short_report.parts_of(test, Workspace()), 80, 2)
         self.assertEqual(lines[-1].text, "  messages  old [frames 1, 2]")
 
@@ -195,7 +198,7 @@ class Warnings(WithScreen):
         grade = dataclasses.replace(grade_of(test), notes=notes)
         self.assertEqual(outcome_of(grade).warnings,
                          ["first", "second", "third"])
-        test.amend(called="usleep")
+        grade = grade.with_result(test, test.but(called="usleep"))
         self.assertEqual(outcome_of(grade).warnings, ["second", "third"])
 
     def test_only_a_grade_repeats_a_forbidden_call_as_a_warning(self):

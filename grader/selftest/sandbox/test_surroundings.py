@@ -177,7 +177,7 @@ class Errors(unittest.TestCase):
                                     "")
         error = failure.GraderError("the simulator ended")
         error.__cause__ = surroundings.refused("", 80 + errno.ENOMEM)
-        verdict.judge(mock.Mock(), result, error)
+        result = verdict.judged(mock.Mock(), result, error)
         self.assertIn("not run, because this machine is out of memory",
                       result.observed)
         with mock.patch.object(os, "posix_fallocate",

@@ -74,9 +74,8 @@ def withholding(trials: Sequence[Trial], first: Sequence[str], percent: int
                 ) -> Optional[TestResult]:
     """Runs tests until the share is withheld, and returns the deciding result.
     The tests in `first` run first, and then the safety tests."""
-    results = {trial.name: blank(trial) for trial in trials}
-    for result in results.values():
-        result.amend(status=PASSED, was_run=False)
+    results = {trial.name: blank(trial).but(status=PASSED, was_run=False)
+               for trial in trials}
     by_name = {trial.spec.name: trial for trial in trials}
 
     def run(trial: Trial, with_needs: bool) -> bool:

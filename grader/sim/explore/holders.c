@@ -288,7 +288,9 @@ static bool is_early(struct holders *holders, const struct seen_frame *seen,
     }
     if (lacks == NULL)
         return false;
-    *wrong = (struct wrong){.rule = "held-by-all", .node = seen->from};
+    *wrong = (struct wrong){.rule = "held-by-all",
+                            .node = seen->from,
+                            .cited = {{seen->number, asked->first}, 2}};
     snprintf(wrong->expected, sizeof(wrong->expected),
              "node %d answers a request only after all members of view %llu "
              "hold an update that covers it",
@@ -351,7 +353,10 @@ bool holders_sent(struct holders *holders, const struct seen_frame *seen,
         hear_request(holders, seen);
     if (holders->twice == 0)
         return false;
-    *wrong = (struct wrong){.rule = "one-view", .node = seen->from};
+    *wrong = (struct wrong){
+        .rule = "one-view",
+        .node = seen->from,
+        .cited = {{holders->views[holders->twice].first, seen->number}, 2}};
     snprintf(wrong->expected, sizeof(wrong->expected),
              "view %llu always has the same members",
              (unsigned long long)holders->twice);

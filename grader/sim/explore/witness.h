@@ -38,7 +38,8 @@ struct wrong {
     int node;                        /* who did it, or NO_NODE */
     char expected[WITNESS_MAX_TEXT]; /* a sentence */
     char observed[WITNESS_MAX_TEXT]; /* a sentence */
-    const char *symptom;             /* see explore.h; usually NULL */
+    struct cited cited;
+    const char *symptom; /* see explore.h; usually NULL */
 };
 
 struct witness; /* of nodes with the ids 1 to MAX_NODES */

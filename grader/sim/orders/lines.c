@@ -184,6 +184,9 @@ static void on_violation(void *arg, const struct violation *violation)
     fprintf(lines->out, "%d %s", violation->node, violation->rule);
     if (violation->entry != 0)
         fprintf(lines->out, "@%llu", (unsigned long long)violation->entry);
+    for (int i = 0; i < violation->cited.count; i++)
+        fprintf(lines->out, "#%llu",
+                (unsigned long long)violation->cited.frames[i]);
     if (violation->reply.client != 0)
         fprintf(lines->out,
                 "?%llu=", (unsigned long long)violation->reply.client);

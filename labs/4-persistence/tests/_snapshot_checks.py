@@ -103,7 +103,7 @@ async def state_is_written(c: Cluster) -> None:
             expected=f"a synced file with the state after entry {len(book)} "
                      "of term 2, and its header",
             hint="Write each chunk after the previous one, then the header at "
-                 "offset 0, and then sync the file.")
+                 "offset 0, and then sync the file.", subject=("disk", 1))
 
 
 @_follower_test("A snapshot gets a durable name, one snapshot at a time",
@@ -140,7 +140,8 @@ async def snapshot_is_published(c: Cluster) -> None:
             expected="the latest snapshot is durable under its final name",
             observed=f"its durable name is {_TEMPORARY}" if names
             else "no durable file holds it",
-            hint="Rename the file, and then sync the directory.")
+            hint="Rename the file, and then sync the directory.",
+            subject=("disk", 1))
 
 
 @_follower_test("A state of several chunks is restored",

@@ -165,7 +165,8 @@ async def compaction_is_synced(c: Cluster) -> None:
     c.check((await c.disk.counts(1)).syncs == before, node=1,
             expected="the log is durable after SNAPSHOT",
             observed="the next heartbeat caused a sync",
-            hint="Call await_store_sync after store_compact.")
+            hint="Call await_store_sync after store_compact.",
+            subject=("disk", 1))
 
 
 @_follower_test("A segment before a gap is removed, too", rule=_TASK + "10c")

@@ -56,7 +56,7 @@ async def record_of(c: Any, command: bytes) -> Region:
     c.check(regions, expected=f"committing {command!r} changes the durable "
                               "contents of the disk",
             observed="the synced contents of the disk are unchanged",
-            rule=DURABLE, hint=SYNCED)
+            rule=DURABLE, hint=SYNCED, subject=("disk", 1))
     return record_among(c, regions, command)
 
 
@@ -162,7 +162,7 @@ async def with_entries(c: Any, book: List[bytes]
         found = changed(*images[-2:])
         c.check(found, expected="acknowledging an entry changes the durable "
                                 "contents of the disk",
-                observed="the disk is unchanged")
+                observed="the disk is unchanged", subject=("disk", 1))
         record = record_among(c, found, data)
         # A record that came with a whole new file ends before the next one.
         regions = [region._replace(end=record.start)

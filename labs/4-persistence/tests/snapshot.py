@@ -207,7 +207,8 @@ async def _damage_large_snapshot(c: Any) -> None:
     image = await c.disk.image(1)
     regions = changed(before, image)
     c.check(regions, expected="a snapshot changes the synced data",
-            observed="the disk is unchanged", rule=COMPACT)
+            observed="the disk is unchanged", rule=COMPACT,
+            subject=("disk", 1))
     name, start, end = largest(regions)
     size = min(4096, end - start)
     await _damage_ranges(c, image, [
@@ -232,7 +233,8 @@ async def damaged_snapshot(c):
                  default=None)
     c.check(region, expected="taking a snapshot changes the durable contents "
                              "of the disk",
-            observed="the disk is unchanged", rule=COMPACT)
+            observed="the disk is unchanged", rule=COMPACT,
+            subject=("disk", 1))
     count = region.end - region.start
     spots = some_of(c, range(0, count, 7)) if c.proxy.name == "sim" \
         else [0, count // 2]
