@@ -193,6 +193,27 @@ static void run(struct play *play, const char *story, const char *but_for,
     free(script);
 }
 
+/* Whether a violation hands over exactly the frames that its text names. */
+static bool cites_its_frames(const struct violation *violation)
+{
+    char text[2 * VIOLATION_MAX_TEXT];
+    int named = 0;
+
+    snprintf(text, sizeof(text), "%s %s", violation->expected,
+             violation->observed);
+    for (char *at = text; (at = strstr(at, "frame ")) != NULL; at++) {
+        uint64_t frame = strtoull(at + strlen("frame "), NULL, 10);
+        bool is_cited = false;
+
+        for (int i = 0; i < violation->cited.count; i++)
+            is_cited = is_cited || violation->cited.frames[i] == frame;
+        if (frame != 0 && !is_cited)
+            return false;
+        named += frame != 0;
+    }
+    return named == violation->cited.count;
+}
+
 /* Whether the story ends as it should. */
 static bool tell(const struct story *story, int nodes, const char *but_for)
 {
@@ -203,6 +224,10 @@ static bool tell(const struct story *story, int nodes, const char *but_for)
     begin(&play, nodes, 0, true);
     run(&play, story->script, but_for, &first);
     judge_free(play.judge);
+    if (!cites_its_frames(&first)) {
+        printf("FAIL %s: other frames are cited than named\n", story->name);
+        return false;
+    }
     if (first.node == story->node &&
         strcmp(first.rule != NULL ? first.rule : "nothing", expected) == 0) {
         printf("ok %s\n", story->name);
