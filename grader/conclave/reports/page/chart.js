@@ -71,11 +71,14 @@ function paintGutter(ctx) {
   ctx.beginPath();
   ctx.moveTo(GUTTER - 6.5, 0);
   ctx.lineTo(GUTTER - 6.5, view.height);
-  for (let place = 0; place <= NODES.length; place++) {
-    ctx.moveTo(0, laneY(place) + 0.5);
-    ctx.lineTo(view.width, laneY(place) + 0.5);
-  }
   ctx.stroke();
+  paintBorders(ctx, GUTTER - 6);
+}
+
+/* Between the lanes. Those of the plot lie below the arrows' labels. */
+function paintBorders(ctx, width) {
+  ctx.fillStyle = colour.line;
+  for (let place = 0; place <= NODES.length; place++) ctx.fillRect(0, laneY(place), width, 1);
 }
 
 function paintCursor(ctx) {
@@ -139,6 +142,7 @@ function paintBase(ctx) {
   ctx.fillStyle = colour.panel;
   ctx.fillRect(0, 0, view.width, view.height);
   paintLanes(ctx);
+  if (!IS_BIG) paintBorders(ctx, view.width);
   paintAxis(ctx);
   ctx.save();
   ctx.beginPath();
