@@ -102,6 +102,24 @@ class Recording(unittest.TestCase):
         self.assertEqual(named.reason, "named")
         self.assertGreater(named.step, first)
 
+    def test_without_a_wrong_event_it_opens_in_the_functions_of_the_step(self):
+        def opened(**more):
+            found = []
+            for one in opening.choose({**RUN, "why": "last"},
+                                      functions=["remember", "set_role"],
+                                      **more):
+                step, = (row for row in RUN["steps"] if row["n"] == one.step)
+                call = step["calls"][step["visits"][one.position][0]]
+                found.append(RUN["functions"][call[0]][0]
+                             if one.reason == "step" else one.reason)
+            return found
+
+        *functions, last = opened(lines=[], is_known=False)
+        self.assertCountEqual(functions, ["remember", "set_role"])
+        self.assertEqual(opened(lines=[]), [last, *functions])
+        self.assertEqual(opened(lines=[(0, line_of(RUN, "stats.odd ="))],
+                                is_known=False), ["named", last])
+
     def test_a_crash_opens_at_its_line_and_node_fatal_at_the_suspect(self):
         lines = [(0, line_of(RUN, "stats.odd ="))]
         number = opening.choose(RUN, lines)[0].step
@@ -389,6 +407,18 @@ class Openings(InBrowser):
                          r"^store_last_index\(\) = 2 .* at follower.c:\d+ "
                          r"in take_entries\(\), in upcall")
         self.check_random_use()
+
+    def test_a_wrong_item_leads_to_its_receive_and_its_send(self):
+        lab = shutil.copytree(ROOT / "solution/19-flow", WORK / "ring/19-flow")
+        (lab / "chan.c").write_text((lab / "chan.c").read_text().replace(
+            "[(chan->first + chan->count) % chan->capacity]", "[chan->count]"))
+        _, page, _ = recorded.grade(lab.parent, WORK / "ring-pages",
+                                    "--only=bounded_channel", lab="flow")
+        self.browser.open(page.as_uri())
+        self.assertEqual(self.function(), "await_chan_receive")
+        self.browser.click("#answer .link")
+        self.assertRegex(self.text("#answer"), r"^This is await_chan_send\(\)")
+        self.assertIn("chan->count++", self.text(".here code"))
 
     def test_a_wrong_commit_opens_at_the_line_that_decided_it(self):
         self.open("old-term-counted", "figure_8")
