@@ -105,9 +105,10 @@ class FailurePage(unittest.TestCase):
         planted.plant(planted.load(path), ROOT, folder)
         with tempfile.TemporaryDirectory() as pages:
             output, _, page = recorded.grade(
-                folder, pathlib.Path(pages), "--only", test,
-                lab=test.partition("/")[0], CONCLAVE_MEMORY_CHECKS="1")
+                folder, pathlib.Path(pages), lab=test,
+                CONCLAVE_MEMORY_CHECKS="1")
         if page is None:  # It fails only with real processes or other seeds.
+            self.assertNotRegex(output, "(?m)^(grade:|FAILED|CRASHED|TIMEOUT)")
             return set()
         fields = last_fields(output)
         self.check_fields(fields, page)

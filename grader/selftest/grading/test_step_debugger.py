@@ -120,6 +120,14 @@ class Recording(unittest.TestCase):
         self.assertEqual(opened(lines=[(0, line_of(RUN, "stats.odd ="))],
                                 is_known=False), ["named", last])
 
+    def test_it_never_opens_at_the_increment_of_a_loop(self):
+        step = next(one for one in RUN["steps"] if one.get("visits"))
+        texts = "int sum = 0", "for (size_t i = 0; i < note_count"
+        visits = [[0, line_of(RUN, text), 0] for text in texts]
+        run = {**RUN, "values": [["l", "i", "1"]], "open": step["n"],
+               "steps": [{**step, "visits": visits, "store_reads": []}]}
+        self.assertEqual(opening.choose(run, [])[0].position, 0)
+
     def test_a_crash_opens_at_its_line_and_node_fatal_at_the_suspect(self):
         lines = [(0, line_of(RUN, "stats.odd ="))]
         number = opening.choose(RUN, lines)[0].step

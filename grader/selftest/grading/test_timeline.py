@@ -19,6 +19,7 @@ import access
 from browser import Browser
 from conclave import Failure, Table, test
 from conclave.course.results import (Grade, LabResult, Run, TestResult)
+from conclave.course.verdicts import Check
 from conclave.engine import trial
 from conclave.engine.trial import Trial
 from conclave.observed.frames import Frame, Method, encode_reply, encode_request
@@ -132,6 +133,18 @@ class Pages(unittest.TestCase):
         first = data["frames"][0]
         self.assertEqual(first[4:6], ["REQUEST", "RequestVote"])
         self.assertEqual(first[12]["term"], "1")
+
+    def test_lines_keep_their_order_also_without_a_time(self):
+        scene = make_scene(1)
+        scene.logs = [(7, 1, "two"), (7, 1, "one"), (0, 1, "  at f"),
+                      (5, 2, "earlier")]
+        self.assertEqual([row[2] for row in timeline.data(scene, result())["logs"]],
+                         ["earlier", "two", "one", "  at f"])
+
+    def test_the_report_has_a_crash_that_followed_the_failure(self):
+        crash = Check("crashed", "", "it runs", "node 1 crashed", "", "")
+        report = dict(timeline.data(make_scene(1), result(check=crash))["report"])
+        self.assertIn("node 1 crashed", report["cause"])
 
     def test_the_first_wrong_event_and_its_frame(self):
         scene = make_scene(100)
@@ -282,6 +295,14 @@ class Index(unittest.TestCase):
         for words in ("election/b", "Lab &lt;2&gt;", html.escape(NASTY)):
             self.assertIn(words, text)
         self.assertNotIn("<script", text)
+
+    def test_a_failed_check_of_a_step_is_linked(self):
+        run = Run("own", [result()], failed_check=result(page="check.html"))
+        with tempfile.TemporaryDirectory() as name:
+            index_page.write_index(pathlib.Path(name), Grade(
+                [LabResult("election", "Lab 2", {}, [run])], 1, "labs"))
+            self.assertIn('href="check.html"',
+                          pathlib.Path(name, "index.html").read_text("utf-8"))
 
 
 class Drawn(unittest.TestCase):

@@ -197,7 +197,8 @@ def with_bug(name):
 
 
 def grade(folder, pages, *arguments, lab="election", **variables):
-    """Returns the output, and the path and data of the last named page."""
+    """Returns the output, and the path and data of the last named page. `lab`
+    may name one test."""
     done = preloaded.run(
         [sys.executable, "grader/grade", lab, "--submission", str(folder),
          "--world", "sim", "--html", str(pages), *arguments],
@@ -205,7 +206,8 @@ def grade(folder, pages, *arguments, lab="election", **variables):
         env={**os.environ, "CONCLAVE_STEPS": "1", "CONCLAVE_COURSE": "",
              **DIRECT, **variables},
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    page = max(pathlib.Path(pages).glob(f"{lab}-*.html"), default=None,
+    start = lab.partition("/")[0]
+    page = max(pathlib.Path(pages).glob(f"{start}-*.html"), default=None,
                key=lambda path: done.stdout.rfind(path.name))
     return done.stdout, page, page and timeline.data_of(page.read_text())
 
