@@ -103,6 +103,7 @@ static bool obey_life(const struct order *order, int id)
     } lives[] = {{"kill", world_kill},
                  {"pause", world_pause},
                  {"resume", world_resume},
+                 {"redraw", world_redraw},
                  {"terminate", world_shut_down}};
 
     for (size_t k = 0; k < sizeof(lives) / sizeof(lives[0]); k++)
@@ -178,6 +179,7 @@ static const struct {
     {"kill", 2, 2, .for_node = obey_life},
     {"pause", 2, 2, .for_node = obey_life},
     {"resume", 2, 2, .for_node = obey_life},
+    {"redraw", 2, 2, .for_node = obey_life},
     {"terminate", 2, 2, .for_node = obey_life},
     {"crash", 4, 4, .obey = obey_crash},
     {"rate", 3, 3, .for_node = obey_clock},

@@ -17,6 +17,7 @@
  *     rate ID R    wall ID MS    jitter ID US        its clocks
  *     suspend ID MS                 its clocks advance by this much at once
  *     uptime ID US                  its clock at time 0, from its next start on
+ *     redraw ID                     later starts repeat its random numbers
  *     disk ID key=value ...         its disk (disk_set in disk.h); also
  *          flip=FILE,OFFSET,BIT     of what is durable, while ID is down
  *
