@@ -70,7 +70,8 @@ async def cancel_stops_work(c):
     One request is cancelled, and some have a budget of 100 ms. Two requests
     are on a stream that breaks, and two are on a stream that delivers an
     invalid header. Other calls must still be served. Then up to 300 requests
-    are cancelled at once. Finally, a request and its CANCEL arrive together."""
+    are cancelled at once, and as many lose their stream. Finally, a request and
+    its CANCEL arrive together."""
     [seat] = await around(c, 1, 2)
     stream, spoiled = await seat.peer.dial(1), await seat.peer.dial(1)
     first = await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
@@ -116,6 +117,13 @@ async def cancel_stops_work(c):
             await seat.ask_on.send("CANCEL", Service.SLEEP, call)
         await c.until(all_stopped, f"{count} CANCEL frames stop as many "
                       "handlers", rule=HANDLERS, limit_s=10)
+    stream = await seat.peer.dial(1)
+    for _ in range(300):
+        await seat.ask(Service.SLEEP, stream, delay_ms=LONG_MS)
+    await seat.call(Service.ECHO, stream, body=b"all have come")
+    stream.reset()
+    await c.until(all_stopped, "the end of a stream stops the handlers of its "
+                  "300 requests", rule=HANDLERS, limit_s=10)
 
     await c.pause(1)  # it finds both at once
     last = await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
@@ -317,15 +325,26 @@ async def large_bodies(c):
                      b"next", "reply to a call after the oversized ones")
 
 
+async def _call_itself_together(c: Cluster) -> None:
+    for count in backlogs(c.rng, count=2):
+        replies = await all_at_once(c, 1, [
+            ("RPC.CALL", 1, "echo", f"own {number}", "TIMEOUT", LONG_MS)
+            for number in range(count)])
+        for number, reply in enumerate(replies):
+            check_answer(c, reply, b"own %d" % number,
+                         f"reply to call {number} of {count} to the node itself")
+
+
 @cluster_test("A node calls itself without using the network",
-              part="A", points=1, nodes=2, rule=CALLS,
+              part="A", points=1, nodes=2, config=ROOMY, rule=CALLS,
               hint="link_to(node_id()) returns a link too. Dispatch its frames "
                    "directly instead of writing them to a stream.")
 async def calls_itself(c):
     """With every link cut, node 1 calls its own services. One call succeeds,
     and one names an unknown method. One call is cancelled and one times out,
-    and the handlers of both must stop. A last call must time out although its
-    handler keeps running. No request may be sent over the network."""
+    and the handlers of both must stop. Another must time out although its
+    handler keeps running. Finally, up to 300 calls start at once. No request
+    may be sent over the network."""
     await c.isolate(1)
     reply = await c.cmd(1, "RPC.CALL", 1, "echo", "me")
     check_answer(c, reply, b"me", "reply to node 1's echo call to itself")
@@ -363,6 +382,7 @@ async def calls_itself(c):
                  hint="Serve a node's calls to itself in separate coroutines "
                       "too, so that the caller can time out while the handler "
                       "still runs.")
+    await _call_itself_together(c)
     with c.aside():
         check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
     await c.settle()

@@ -6,11 +6,11 @@ import asyncio
 from dataclasses import dataclass
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
-from conclave import Frame, Method, method_name
+from conclave import Cluster, Frame, Method, backlogs, method_name
 
-from .words import (FAILED, GROUPS, LONG_MS, REFUSED, Order, Seat,
-                    around, begin, check_answer, cluster_test, fields,
-                    linked, peer_test, result_of, short, until_pending,
+from .words import (FAILED, GROUPS, LONG_MS, REFUSED, ROOMY, Order, Seat,
+                    around, begin, begin_all, check_answer, cluster_test,
+                    fields, linked, peer_test, result_of, short, until_pending,
                     until_telling)
 
 
@@ -177,15 +177,32 @@ async def group_first(c):
         check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
 
 
+async def _vote_together(c: Cluster, seat: Seat, count: int) -> None:
+    """Of the other members, only this one replies."""
+    order = await begin_all(c, 1, [
+        ("GROUP.QUORUM", 2, "echo", number, "AGREE", number, "TIMEOUT", LONG_MS)
+        for number in range(count)])
+    asked = [await seat.asked() for _ in range(count)]
+    for request in c.rng.sample(asked, count):
+        await seat.answer(request, body=fields(c, request)["body"])
+    for number in range(count):
+        verdict, _, answers = result_of(c, await order.answer(30))
+        c.check((verdict, answers.get(seat.id)) == (b"YES", (b"OK", b"%d" % number)),
+                expected=f"call {number} of {count} has the verdict YES, and its "
+                         f"own reply from node {seat.id}",
+                observed=f"{short(verdict)}, with the reply {answers.get(seat.id)}",
+                hint="Any number of group calls can run at once.")
+
+
 @peer_test("A quorum call returns YES without waiting for silent members",
            part="C", points=2,
            ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], needs="health",
-           rule=f"{GROUPS}, await_group_quorum",
+           config=ROOMY, rule=f"{GROUPS}, await_group_quorum",
            hint="Wait for the quorum's verdict, not for every member.")
 async def quorum_yes(c):
     """Three of five members must say yes. Node 1 (the caller) and node 3 say
     yes, node 2 says no, and node 5's yes decides the call. Node 4 never
-    replies."""
+    replies. Then up to 200 quorum calls run at once."""
     seats = await around(c, 1, 2, 3, 4, 5)
     await join(c, 1, seats)
     order = await begin(c, 1, "GROUP.QUORUM", 3, "echo", "yes", "AGREE", "yes",
@@ -201,6 +218,8 @@ async def quorum_yes(c):
     with c.aside():
         c.check(answers.get(2) == (b"OK", b"no"), observed=f"{answers.get(2)}",
                 expected="the result includes node 2's reply, 'no'")
+    for count in backlogs(c.rng, 200, count=2):
+        await _vote_together(c, seats[0], count)
 
 
 @peer_test("A quorum call returns NO as soon as YES is impossible",

@@ -406,7 +406,7 @@ async def retry_deadline(c):
     """Node 2 never replies. A call with a timeout of 400 ms makes attempts of
     120 ms, whose budgets must total at most 400 ms. A second call has a
     timeout of 200 ms, but a limit of 5 s per attempt. Finally, node 2 refuses
-    100 calls that each have a timeout of 3 ms, so their deadlines pass during
+    200 calls that each have a timeout of 3 ms, so their deadlines pass during
     a pause."""
     [seat] = await around(c, 1, 2)
     await timed_out(c, 1, seat, "x", "TIMEOUT", 400, "ATTEMPT", 120)
@@ -429,8 +429,8 @@ async def retry_deadline(c):
         await seat.answer(request, outcome=REFUSED, text="busy")
 
     order = await begin_all(c, 1, [("RPC.CALL", 2, "echo", "x", "TIMEOUT", 3,
-                                    "ATTEMPT", 3)] * 100)
-    for _ in range(100):
+                                    "ATTEMPT", 3)] * 200)
+    for _ in range(200):
         check_answer(c, await seat.answers(order, refuse), "RPC_TIMEOUT",
                      "outcome of a call that is refused until its deadline")
 

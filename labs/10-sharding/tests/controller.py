@@ -10,7 +10,7 @@ import asyncio
 import itertools
 from typing import Any
 
-from conclave import Clients, Speed, test
+from conclave import Clients, Cluster, Speed, test
 
 from .rules import _is_lost, never_came, steps
 from .words import (ALONE, MOVES, SHARDS, all_have_left, key_in, map_of,
@@ -69,7 +69,8 @@ async def all_is_done(c: Any) -> None:
       groups=FIVE, config=ALONE, rule=MOVES)
 async def one_controller(c):
     """There are no faults. One shard moves. Then several, including the first
-    and the last, move to two groups. One shard moves back."""
+    and the last, move to two groups. One shard moves back. Finally, one map
+    moves all shards."""
     keys = {shard: key_in(shard) for shard in (0, 4, 15)}
     for key in keys.values():
         await says(c, 1, b"OK", "SET", key, key)
@@ -84,6 +85,7 @@ async def one_controller(c):
             await says(c, node, keys[shard].encode(), "GET", keys[shard], rule=MOVES)
             for other in {1, 2, 3} - {node}:
                 await refuses(c, other, "GET", keys[shard], rule=MOVES)
+        await move(c, 4, 5, *range(SHARDS))
         await all_is_done(c)
 
 
@@ -208,6 +210,20 @@ async def last_before_next(c):
     await all_is_done(c)
 
 
+async def _run_many_controllers(c: Cluster) -> None:
+    """The first and the last move a shard. The others have nothing to move."""
+    c.note("140 controllers start at node 4, which cannot reach group 1")
+    await c.cut(4, 1)
+    with c.story.quiet():
+        calls = asyncio.gather(
+            move(c, 4, 2, 6),
+            *(says(c, 4, b"OK", "SHARD", "MOVE", 1, 4, rule=MOVES) for _ in range(138)),
+            move(c, 4, 2, 7))
+        await c.sleep(100)
+        await c.heal()
+        await calls
+
+
 @test("A controller with a stale map reads it again", part="C", points=1, groups=FIVE,
       config=ALONE, worlds=("sim",), needs="one_controller", rule=MOVES)
 async def old_map(c):
@@ -215,7 +231,8 @@ async def old_map(c):
     controller's Freeze takes half a second. During that time, another
     controller finishes the move and moves the shard back. Then twelve
     controllers read the same map at once. Finally, three controllers of one
-    node wait for a group, and the first and the last are cancelled."""
+    node wait for a group, and the first and the last are cancelled. At last,
+    one node runs 140 controllers."""
     key = key_in(4)
     await says(c, 1, b"OK", "SET", key, "value")
     await move(c, 5, 3, 3)
@@ -243,6 +260,7 @@ async def old_map(c):
     await asyncio.gather(*calls)
     await move(c, 4, 1, 4)
     await says(c, 1, b"value", "GET", key, rule=MOVES)
+    await _run_many_controllers(c)
 
 
 @test("A group without a majority blocks only its own shards", part="C",

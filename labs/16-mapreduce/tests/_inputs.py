@@ -189,11 +189,11 @@ def large_shuffle(rng: random.Random) -> Job:
     return job
 
 
-def long_transfer(rng: random.Random, count: int) -> Job:
-    """One split has so many values of 36 kB for one key."""
+def long_transfer(rng: random.Random) -> Job:
+    """One split has 300 values of 36 kB for one key."""
     job = plain(rng, 2, 6, map_ms=200, reduce_ms=0)
     rng.choice(job.splits).extend(
-        (b"frequent", _long(rng, 36_000, MARK)) for _ in range(count)
+        (b"frequent", _long(rng, 36_000, MARK)) for _ in range(300)
     )
     return job
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Dict, Sequence, Set
+from typing import Any, Dict, List, Sequence, Set
 
 from conclave import (OUTAGE_MS, STALLED_SYNC_US, Cluster, Failure, Frame,
                       Method)
@@ -14,6 +14,15 @@ from .words import (_SYNCS_FIRST, ALL, BRISK, CALM, CANDIDATES, FOLLOWERS,
                     LEADER_OF, OF_FIVE, PATIENT, RESTLESS, SAFETY, SOON_S,
                     Seat, campaigns, heartbeats,
                     requests, rounds_of_campaigns, sit, term_of)
+
+_SIXTEEN = {"ids": tuple(range(16)), "peers": (0, *range(2, 16))}
+
+
+async def _sit_everywhere(c: Cluster) -> List[Seat]:
+    """One after the other, 15 peers would connect too late for the first election."""
+    seats = [Seat(c, peer, 1) for peer in c.spec.peers]
+    await asyncio.gather(*(seat.sit(SOON_S) for seat in seats))
+    return seats
 
 
 @test("A node that hears from no leader starts an election", part="B", points=1,
@@ -110,14 +119,42 @@ async def _win_or_exit(c: Cluster, voters: Sequence[Seat]) -> None:
             raise
 
 
+async def _count_among_sixteen(c: Cluster) -> None:
+    """The refusals arrive first, and the last peer's vote decides."""
+    seats = await _sit_everywhere(c)
+    granting, refusing, spare, last = seats[:7], seats[7:13], seats[13], seats[14]
+
+    async def answer_all(seat: Seat) -> None:
+        while True:
+            request = await seat.asked_for_vote(limit_s=600)
+            if seat in refusing:
+                await seat.refuse(request)
+            else:
+                await c.sleep(5)
+                await seat.grant(request)
+
+    c.note("seven peers grant their votes, six refuse, and two are silent")
+    tasks = [asyncio.ensure_future(answer_all(seat)) for seat in granting + refusing]
+    try:
+        await rounds_of_campaigns(c, [1], 3, 0)
+        c.note(f"now node {last.id} grants its vote too")
+        await _elect(c, [last], spare)
+    finally:
+        for task in tasks:
+            task.cancel()
+
+
 @test("Half of the votes are not a majority", part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], config=PATIENT,
-      needs="stands", rule=SAFETY,
+      clusters=[_SIXTEEN, {}], needs="stands", rule=SAFETY,
       about="vote-quorum", safety=True)
 async def half_is_not_enough(c):
     """One of three peers grants its vote, and sends each reply twice. With the
     candidate's own vote, that is two of four. Then a second peer grants its
-    vote."""
+    vote. In a second cluster, the candidate has eight and then nine of 16
+    votes."""
+    if len(c.ids) == 16:
+        return await _count_among_sixteen(c)
     two, three, four = await sit(c, 2, 3, 4)
     terms: Set[int] = set()
     while len(terms) < 3:
@@ -326,17 +363,14 @@ async def knows_its_leader(c):
 # In the simulated world only: it looks at when requests leave.
 @test("A candidate requests all votes in parallel", part="B", points=1,
       ids=[0, 1, 3, 4, 5], peers=[0, 3, 4, 5],
-      clusters=[{"ids": tuple(range(16)), "peers": (0, *range(2, 16))}, {}],
+      clusters=[_SIXTEEN, {}],
       config=dict(PATIENT, rpc_timeout_ms=20), needs="stands",
       worlds=("sim",), rule="labs/2-election/README.md, Task 4d")
 async def asked_together(c):
     """None of four peers replies. Later, one peer replies with errors and
     another closes its stream, so their calls fail immediately. A candidate that
     retries must still pause first. A second cluster has 16 voters."""
-    # One after the other, 15 peers would connect too late for the first election.
-    seats = [Seat(c, peer, 1) for peer in c.spec.peers]
-    await asyncio.gather(*(seat.sit(SOON_S) for seat in seats))
-    *_, failing, closing = seats
+    *_, failing, closing = await _sit_everywhere(c)
     await rounds_of_campaigns(c, [1], 3, 0)
 
     async def hang_up():

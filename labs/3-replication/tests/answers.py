@@ -20,8 +20,6 @@ from .words import (KEEN, LEADERS, READS, SLOW, SOON_S,
 
 IMPATIENT = dict(SLOW, rpc_timeout_ms=200)
 SLOW_DISK = dict(SLOW, store_sync_ms=200)
-OF_FOUR = ("A majority of four is three, both for committing entries and for "
-           "await_leadership.")
 
 
 async def under_way(c: Any, seat: Follower, names: List[bytes]
@@ -124,47 +122,56 @@ async def no_hint(c):
 
 @test("Half of an even cluster cannot commit or confirm a leader",
       part="B", points=1, ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
+      clusters=[{"ids": tuple(range(16)), "peers": (0, 15, *range(2, 15))}, {}],
       needs="commits", rule=LEADERS + " 4",
       about="apply-committed", safety=True)
 async def half_commits_nothing(c):
     """One of three peers stores the entries, and later a second peer does too.
     Two of four nodes must neither commit an entry nor confirm the leader,
-    before or after the leader's first commit."""
-    two, three, four = await follow(c, 2, 3, 4)
-    three.holding = four.holding = True
-    await until_led(c, two, three, four)
+    before or after the leader's first commit. Neither may eight of 16 nodes, in
+    a second cluster."""
+    size = len(c.ids)
+    half = f"only {size // 2} of {size} nodes"
+    hint = (f"A majority of {size} is {size // 2 + 1}, both for committing "
+            "entries and for await_leadership.")
+    for peer in c.spec.peers:  # The node finds all of them with its first dials.
+        await c.peer(peer)
+    two, three, *rest = await follow(c, *c.spec.peers)
+    for seat in three, *rest[size // 2 - 2:]:
+        seat.holding = True
+    await until_led(c, two, three, *rest)
     asked = asyncio.ensure_future(c.log.propose(1, b"a"))
     confirmed = asyncio.ensure_future(c.log.confirm(1))
     with c.aside():
         await stored(c, two, b"a")
     await next_appends(c, two)
     _check_waits(c, confirmed, "CONFIRM (a call to await_leadership) keeps waiting, "
-                 "because only two of four nodes acknowledge the leader", OF_FOUR, READS)
+                 f"because {half} acknowledge the leader", hint, READS)
     c.check(two.told_commit() == 0 and not c.log.applied(1)
             and _outcome(asked) != "OK",
-            expected="no entry is committed, because only two of four nodes "
+            expected=f"no entry is committed, because {half} "
                      "have stored any entries",
             observed=f"leader_commit is {two.told_commit()}, and node 1 has "
                      f"applied {len(c.log.applied(1))} entries",
             node=1,
-            hint=OF_FOUR)
+            hint=hint)
     three.held.clear()
     three.holding = False
-    await _until_committed(c, await asked, "the command is committed, because three "
-                           "of four nodes have stored it")
+    await _until_committed(c, await asked, "the command is committed, because a "
+                           "majority has stored it")
     if await confirmed != "OK":
         await _check_confirmed(c, await c.log.confirm(1),
-                               "CONFIRM returns OK, because nodes 2 and 3 reply")
+                               "CONFIRM returns OK, because a majority replies")
 
     three.holding = True
-    c.note("node 3 stops replying, now that the leader's no-op is committed")
+    c.note(f"node {three.id} stops replying, now that the leader's no-op is committed")
     confirmed = asyncio.ensure_future(c.log.confirm(1))
     await next_appends(c, two)
     c.check(not confirmed.done() or confirmed.result() != "OK", rule=READS,
             expected="CONFIRM (a call to await_leadership) keeps waiting, "
-                     "because only two of four nodes acknowledge the "
-                     "leader", observed="CONFIRM returned OK",
-            hint=OF_FOUR)
+                     f"because {half} acknowledge the leader",
+            observed="CONFIRM returned OK",
+            hint=hint)
     await three.release()
     await confirmed
 

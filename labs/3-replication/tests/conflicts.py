@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from conclave import Method, sit, test
+from conclave import Cluster, Method, Seat, backlogs, sit, test
 
 from ._retries import _give, _offer, _until_follower_applies
 from .words import (APPEND_2, APPEND_3, BACKTRACK, CALM, CONFLICT, KEEN,
@@ -176,13 +176,31 @@ async def late_requests(c):
     check_applied_are(c, 1, log)
 
 
+async def _hint_among_many_terms(c: Cluster, two: Seat) -> None:
+    """The new log has two entries of each of 200 terms."""
+    log = [(term, b"%d" % place) for term in range(20, 220) for place in range(2)]
+    for turn, count in enumerate(backlogs(c.rng, 200)):
+        now = 220 + 2 * turn
+        await two.give(now, 0, 0, log)  # A rejection may have removed entries.
+        prev, term = 2 * count, log[2 * count - 1][0]
+        msg = await two.append(now + 1, prev, now + 1)
+        found = msg["conflict_index"], msg["conflict_term"]
+        c.check(not msg["success"] and found == (prev - 1, term),
+                expected=f"for prev_log_index {prev}, a rejection with "
+                         f"conflict_index {prev - 1} and conflict_term {term}",
+                observed="success" if msg["success"] else
+                f"conflict_index {found[0]}, conflict_term {found[1]}",
+                hint="A log can have entries of any number of terms.")
+
+
 @test("A rejection carries conflict_term and conflict_index",
       part="B", points=1, peers=[2, 3],
       config=CALM, logs={1: [1, 1, 2, 2, 2, 4]}, needs="stores_entries",
       rule=REPLY)
 async def conflict_hints(c):
     """The follower's entries have the terms 1 1 2 2 2 4. Leaders of different
-    terms send requests that do not match this log."""
+    terms send requests that do not match this log. Then the log has entries of
+    200 terms."""
     two, _ = await sit(c, 2, 3)
     for now, (prev, term, index, conflict) in enumerate((
             (9, 5, 7, 0), (7, 4, 7, 0), (6, 5, 6, 4), (5, 3, 3, 2),
@@ -201,6 +219,7 @@ async def conflict_hints(c):
                      "of that term. If your log is too short, send term 0 and "
                      "your last index + 1."
                      if not msg["success"] else None)
+    await _hint_among_many_terms(c, two)
 
 
 @test("The log follows the latest of several alternating leaders", part="A",

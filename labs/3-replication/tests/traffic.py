@@ -205,18 +205,63 @@ async def late_rejection(c):
                  "rejection says.")
 
 
+async def _fill_wide_window(c: Cluster, two: Follower, count: int) -> None:
+    """Commands and a CONFIRM follow a request that is in flight. A reply to
+    that request says nothing about them, however many others have left."""
+    c.note(f"{count} commands arrive one by one after a first; node 2 replies "
+           "only to the request with the first")
+    two.holding = True
+    start = len(two.appends)
+    first = propose_all(c, [b"ahead of %d.%d" % (start, count)])
+    oldest, *_ = await c.until(
+        lambda: [frame for frame in two.held if frame.msg["entries"]],
+        what="node 1 sends the first command to node 2")
+    later = [asyncio.ensure_future(c.log.confirm(1))]
+    with c.story.quiet():
+        for number in range(count):
+            await c.sleep(2)
+            later.append(asyncio.ensure_future(
+                c.log.propose(1, b"wide %d.%d" % (start, number))))
+        two.held.remove(oldest)
+        await two.answer(oldest)
+        await c.sleep(50)
+        confirmed, *proposed = later
+        c.check(not confirmed.done() or confirmed.result() != "OK", rule=READS,
+                expected="CONFIRM keeps waiting, because no peer has answered a "
+                         "request that was sent after it",
+                observed="it returned OK", violates="confirmed")
+        await two.release()
+        made = await first + await asyncio.gather(*proposed)
+        await confirmed
+    c.check(all(proposal.ok for proposal in made),
+            expected=f"all {len(made)} commands are committed",
+            observed=f"{sum(not proposal.ok for proposal in made)} returned an error")
+    places = [index for index, _ in sent_entries(two, start)]
+    c.check(len(places) == len(set(places)),
+            expected="every entry is sent once, because no message was lost",
+            observed=f"{len(places)} entries were sent, of which "
+                     f"{len(set(places))} were distinct")
+
+
 @test("At most append_window requests are in flight per peer", part="B",
       points=1, peers=[2, 3], config=dict(SLOW, append_window=4),
+      clusters=[{"config": {"append_window": 512}}, {}],
       needs="commits", worlds=("sim",), rule=BUDGET)
 async def batches(c):
     """Three commands are committed, and 1200 are proposed while no peer replies.
     At most append_window requests may be in flight. Then the peers reply, and
     more entries are waiting than fit into one request. Finally, a few large
-    commands arrive one by one while no peer replies."""
+    commands arrive one by one while no peer replies. In a second cluster, the
+    window is 512, and up to 300 commands arrive one by one."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await propose_all(c, [b"first %d" % one for one in range(3)])
     await quiet(c, two, three)
+    if c.config["append_window"] > 4:
+        three.holding = True
+        for count in backlogs(c.rng, count=2):
+            await _fill_wide_window(c, two, count)
+        return c.log.check_applied()
     two.holding = three.holding = True
     start = len(two.appends)
     asked = propose_all(c, [b"command %d" % one for one in range(1200)])

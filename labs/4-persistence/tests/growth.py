@@ -127,6 +127,26 @@ async def _one_life(lead: Leader) -> int:
     return await c.disk.size_bytes(1)
 
 
+async def _remove_many_files(lead: Leader) -> None:
+    """In the suggested format, each of the large entries needs a file."""
+    c = lead.c
+    before = len(await c.disk.files(1))
+    c.note("node 2 sends 200 entries of 3,000 bytes, one after the other")
+    lead.has_no_ops = False
+    with c.story.quiet():
+        for _ in range(200):
+            lead.sizes[lead.top + 1] = 3000
+            await lead.append(lead.top + 1, 0)
+    lead.has_no_ops = True
+    await _one_life(lead)
+    after = len(await c.disk.files(1))
+    c.check(after <= before + 32, node=1, observed=f"it has {after} files",
+            expected=f"after the compaction, node 1 has about {before} files",
+            hint="A log can have up to MAX_SEGMENTS files, and one compaction "
+                 "can make all but the last obsolete.")
+    await lead.restart()
+
+
 # In the simulated world only: it looks at what is not durable yet.
 @test("Log files from before a restart are also removed", part="B", points=1,
       peers=[2, 3], config={**CALM, "segment_bytes": 4096}, worlds=("sim",),
@@ -136,7 +156,8 @@ async def _one_life(lead: Leader) -> int:
 async def former_files_go(c):
     """Six times, the log is filled, the node is restarted, and the log is
     compacted. Its entries are empty, so the state does not grow. Neither may
-    the disk usage."""
+    the disk usage. Finally, a log of about 200 files is recovered and
+    compacted."""
     lead = Leader(c)
     lead.has_no_ops = True
     await lead.sit()
@@ -149,3 +170,4 @@ async def former_files_go(c):
             hint="Recovery must rebuild the list of log files. For each file, "
                  "recovery must also find the base index at which that file "
                  "is no longer needed.")
+    await _remove_many_files(lead)

@@ -104,10 +104,11 @@ class Stalls:
         self._stored: List[Any] = []   # the log before the clients asked
         self._lost: List[Ask] = []     # an earlier copy may be in the log
 
-    async def run(self, stall: str, is_deposed: bool = False) -> None:
+    async def run(self, stall: str, is_deposed: bool = False,
+                  copies: int = 1) -> None:
         """One stall. If it ends with the leadership, others replace what was
         not stored, and the clients ask again when node 1 leads again."""
-        await self.begin(stall)
+        await self.begin(stall, copies)
         if is_deposed:
             await self.depose()
             await self.elect()
@@ -115,11 +116,11 @@ class Stalls:
         await self.release()
         await self.check_answers()
 
-    async def begin(self, stall: str) -> None:
-        """The writes, the stall, and the clients."""
+    async def begin(self, stall: str, copies: int = 1) -> None:
+        """The writes, the stall, and `copies` clients for each packet."""
         c = self.c
         self.turn += 1
-        self.asks, self.tasks = await self.prepare(c, self.turn), []
+        self.asks, self.tasks = copies * await self.prepare(c, self.turn), []
         if stall == EXPIRED:
             await says(c, 1, b"OK", "SET", "mortal", "x", "PX", 500)
             self.asks = [_with_expired_key(ask) for ask in self.asks]

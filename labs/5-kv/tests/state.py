@@ -8,8 +8,8 @@ from conclave import (RESTORE, TOLERANCE_MS, Cluster, describe, encode_command,
                       test)
 
 from . import _harm
-from .words import (ALONE, COMMANDS, HOUR_MS, STATE, VERSIONS, _retried, leader,
-                    number, says, version_of, word_of)
+from .words import (ALONE, COMMANDS, HOUR_MS, STATE, VERSIONS, leader, number,
+                    _retried, says, version_of, word_of)
 
 KIB = 1024
 MAX_KEYS = 1023  # a request has up to 1024 words, and one is its name
@@ -220,6 +220,28 @@ async def _reports_life(c: Cluster, node: int, key: str, life_ms: int) -> bool:
     return life_ms / 2 < left_ms <= life_ms
 
 
+async def _save_many_expiries(c: Cluster, node: int) -> None:
+    """No two of the keys have the same TTL."""
+    lives_ms = {f"hours {hours}": hours * HOUR_MS for hours in range(1, 301)}
+    c.note("300 keys get TTLs of 1 to 300 hours")
+    client = await c.client(node)
+    await client.send(b"".join(encode_command("SET", key, "x", "PX", life_ms)
+                               for key, life_ms in lives_ms.items()))
+    written = [key for key in lives_ms if await client.reply() == b"OK"]
+    await says(c, node, b"OK", "SNAPSHOT", rule=STATE)
+    await c.restart(node)
+    await leader(c)
+    client = await c.client(node)
+    await client.send(b"".join(encode_command("PTTL", key) for key in written))
+    left_ms = {key: await client.reply() for key in written}
+    with c.aside(unless=-1 in left_ms.values() or -2 in left_ms.values()):
+        for key, reply in left_ms.items():
+            c.check(isinstance(reply, int) and abs(lives_ms[key] - reply) < HOUR_MS / 2,
+                    expected=f"'{key}' has a TTL of nearly {lives_ms[key]} ms",
+                    observed=f"PTTL returned {reply!r}", node=node,
+                    hint="The snapshot must hold the expiry of every key.")
+
+
 @test("A snapshot contains the whole state", part="A", points=2, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=STATE, safety=True,
       explains=("snapshot-equal", "state"))
@@ -227,7 +249,8 @@ async def snapshot(c):
     """The client writes several keys; the first key has a 70 kB value. The
     client then deletes some keys, and deletes the newest key last. The node
     takes a snapshot, executes a few more writes, and loses power. The node
-    must recover everything, including versions and expiries."""
+    must recover everything, including versions and expiries. A last snapshot
+    has 300 keys that expire."""
     one = await leader(c)
     await says(c, one, b"OK", "MSET", "large", bytes(70_000), "", "x",
                b"\0", "x")
@@ -277,6 +300,7 @@ async def snapshot(c):
         await says(c, one, 40 - 14 + 6, "DBSIZE")
         if life == 0:
             await says(c, one, b"OK", "SNAPSHOT", rule=STATE)
+    await _save_many_expiries(c, one)
 
 
 # Each kind of write changes a key of its own.
