@@ -17,7 +17,7 @@ from basics import on_disk
 from .common.trouble import Trouble
 from .grading import inspection
 from .intake.written_work import Wanted
-from .intake.attempt import COMMIT, FILES, SAVED, from_json
+from .results.attempt import COMMIT, FILES, SAVED
 from .intake.entries import Entry, newest_time
 from .intake.unpack import Refused, fingerprint, unpack
 from .marks import lateness
@@ -34,25 +34,20 @@ def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
     results = inputs.results
     new = [entry for entry in entries
            if entry.id and not any(one.kind == COMMIT for one in entry.offered)
-           and not _has_name(stored(results, entry.student), entry)]
+           and not _has_name(store.meta_of(results, entry.student), entry)]
     for other in other_labs.with_other_deadline(results, inputs.plan, labs):
         records = history.read(other)
         for entry in new:
-            if _was_graded(entry, stored(other, entry.student),
+            if _was_graded(entry, store.meta_of(other, entry.student),
                            records.get(entry.student, ())):
                 raise Trouble(
                     f"{entry.shown} was submitted for another lab: {other} "
                     "has that very attempt. Nothing was changed. Name the "
                     f"download of {', '.join(labs)}, or add --reassign")
-    rows = [Graded.of(entry.student, results, entry.facts())
-            for entry in entries]
+    rows = [entry.row(results) for entry in entries]
     for roster, _ in inputs.exports:
         for text in matching.other_assignment(roster, rows):
             raise Trouble(f"{text}, or add --reassign. Nothing was changed")
-
-
-def stored(results: pathlib.Path, student: str) -> Optional[Graded]:
-    return store.read_meta(results / store.STUDENTS / student)
 
 
 def _has_name(one: Optional[Graded], entry: Entry) -> bool:
@@ -67,14 +62,14 @@ def _was_graded(entry: Entry, one: Optional[Graded],
         if one.upload.digest is None:
             return _has_sources(entry, one)
         uploads.add(one.upload.digest)
-    return bool(uploads) and fingerprint(entry) in uploads
+    return bool(uploads) and fingerprint(entry.paths) in uploads
 
 
 def _has_sources(entry: Entry, one: Graded) -> bool:
     """Compares the files, for a result without the download's digest."""
     def sources(top: pathlib.Path) -> Set[bytes]:
-        return {path.read_bytes() for path in top.rglob("*.c")
-                if on_disk.is_file(path)}
+        return {path.read_bytes() for path in on_disk.files_below(top)
+                if path.suffix == ".c"}
 
     with tempfile.TemporaryDirectory(prefix="cv-class-") as name:
         with contextlib.suppress(Refused):
@@ -84,11 +79,9 @@ def _has_sources(entry: Entry, one: Graded) -> bool:
 
 
 def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
-           is_whole_class: bool = True, wanted: Optional[Wanted] = None
-           ) -> List[Entry]:
+           is_whole_class: bool, wanted: Wanted) -> List[Entry]:
     """Saves the work that these entries replace, and gives each entry the
-    attempt to grade. A partner who needs other files gets an extra entry.
-    With `wanted`, the attempts are inspected for code first."""
+    attempt to grade. A partner who needs other files gets an extra entry."""
     results = inputs.results
     rows = {one.student: one for one in pending.with_pending(
         results, store.read_all_meta(results))}
@@ -98,22 +91,21 @@ def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
     for name in [name for name in rows if is_whole_class or name in gradable]:
         # Of an interrupted download, only what was graded is left.
         del rows[name]
-        if old := stored(results, name):
+        if old := store.meta_of(results, name):
             rows[name], old.standing.is_gone = old, True
     for entry in entries:
         gradable[entry.student] = entry
-        rows[entry.student] = Graded.of(
-            entry.student, results / store.STUDENTS / entry.student,
-            {**entry.facts(), "upload": fingerprint(entry),
-             "handed_in": newest_time(entry.paths)})
+        row = rows[entry.student] = entry.row(results)
+        row.upload.digest = fingerprint(entry.paths)
+        row.upload.handed_in = newest_time(entry.paths)
     _save_replaced(results, gradable, rows)
     names = [entry.student for entry in entries]
     try:
         with store.locked(results, "attempts"):
-            if wanted is not None:
-                inspection.inspect(results, entries, {name: str(
-                    rows[name].upload.digest) for name in names}, wanted)
-            attempts = penalties.attempts_of(inputs, list(rows.values()), labs)
+            inspection.inspect(results, entries, {name: str(
+                rows[name].upload.digest) for name in names}, wanted)
+            attempts, _ = penalties.Term(inputs.plan, inputs.formats).attempts(
+                inputs, list(rows.values()), labs)
             attempts.note_download(names)
     except Trouble:  # The report gives the error, and checks the attempts.
         return list(entries)
@@ -129,14 +121,13 @@ def _save_replaced(results: pathlib.Path, gradable: Mapping[str, Entry],
         records = history.read(results)
         reported = marks_table.reported_times(results)
         for name, row in rows.items():
-            old = stored(results, name)
+            old = store.meta_of(results, name)
             if not old:
                 continue
-            if lateness.earlier_attempt(old):
-                _save_earlier(results, old, records)
-                continue
             has_partners = bool(old.person.partners)
-            if row.standing.is_gone:
+            if lateness.earlier_attempt(old):
+                is_replaced = True
+            elif row.standing.is_gone:
                 is_replaced = name in gradable or has_partners
             elif old.upload.digest is not None:
                 is_replaced = old.upload.digest != row.upload.digest
@@ -174,10 +165,11 @@ def _save_earlier(results: pathlib.Path, old: Graded, records: history.History
                   ) -> None:
     """Keeps an earlier attempt that was graded, because the next download may
     lack its files."""
-    graded = from_json(old.upload.attempt)
+    graded = old.upload.attempt
+    assert graded
     if graded.kind == SAVED and not graded.home:
         history.save_files(results, old)
-    for attempt in map(from_json, old.upload.offered):
+    for attempt in old.upload.offered:
         is_graded = attempt.name and attempt[:2] == (FILES, graded.id)
         if not is_graded:
             continue

@@ -27,6 +27,7 @@ import traceback
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
+from basics import on_disk
 from basics.text import decode
 from conclave.common import surroundings
 from conclave.course import documents, course_file
@@ -39,7 +40,6 @@ from .common.trouble import Trouble
 from .grading import retries
 from .intake import written_work
 from .intake.entries import entry_of
-from .intake.written import gather
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SETTINGS = "conclave.json"
@@ -134,44 +134,35 @@ def run(submitted: pathlib.Path, settings: Settings,
     printed goes to log: the seeds are in it, so students must not see it."""
     limit = _Time(settings.minutes)
     with tempfile.TemporaryDirectory(prefix="cv-drive-") as folder:
-        copy = pathlib.Path(folder) / "submission"
         path = pathlib.Path(folder) / "result.json"
-        try:
-            work = written_work.unpack(entry_of(_handed_in(submitted)), copy,
-                                       _wanted(settings, root))
-            top, notes = gather(copy, settings.folders, settings.labs, root)
-        except Trouble as error:
-            return common.trouble(f"This submission cannot be graded: {error}",
+        work = written_work.take(entry_of(_handed_in(submitted)),
+                                 pathlib.Path(folder) / "submission", _wanted(settings, root))
+        if work.top is None:
+            return common.trouble(f"This submission cannot be graded: {work.refused}",
                                   settings.points)
+        top = work.top
         root = _writable(root, pathlib.Path(folder) / "kit")
         findings = work.findings + close(root)
-        said = _grade(_command(top, path, settings.labs, settings, root), root,
-                      limit)
+        said, why = _grade(_command(top, path, settings.labs, settings, root), root, limit)
         log(said)
         try:
             result = dict(load(path))
         except BadResult:
             result = {}
         if not result.get("labs"):
-            return _no_result(said, settings, limit)
+            return _no_result(said, why, settings, limit)
         if not result.get("finished"):  # Running out of time must not pay.
             result = dict(retries.count_unrun(result))
         if result.get("official") and result.get("finished"):
             result = dict(retries.settle(result, lambda labs, names: _once_more(
                 top, path, (labs, names), settings, root, limit)))
     result["findings"] = [*findings, *result.get("findings", ()),
-                          *retries.provisional(result)["look"]]
-    result["notes"] = [*settings.left_out(), *notes, *work.notes,
-                       *result.get("notes", ())]
+                          *retries.provisional(result).values()]
+    result["notes"] = [*settings.left_out(), *work.notes, *result.get("notes", ())]
     return {**result, "points": settings.points}
 
 
-def _no_result(said: str, settings: Settings, limit: _Time) -> common.Result:
-    """Why there is none, as far as it is known."""
-    lines = said.strip().splitlines()
-    starts = [at for at, line in enumerate(lines)
-              if line.startswith("grade: ")] or [max(0, len(lines) - 1)]
-    why = "\n".join(lines[starts[-1]:])
+def _no_result(said: str, why: str, settings: Settings, limit: _Time) -> common.Result:
     if limit.left_s() <= 0:
         why = (f"the time limit of {settings.minutes:g} minutes expired "
                "before the first test finished. The autograder needs more "
@@ -197,8 +188,8 @@ def _once_more(top: pathlib.Path, path: pathlib.Path,
 
 def _handed_in(path: pathlib.Path) -> pathlib.Path:
     """The folder of what was uploaded, or the only file in it: an archive."""
-    inside = list(path.iterdir()) if path.is_dir() else []
-    return inside[0] if len(inside) == 1 and inside[0].is_file() and \
+    inside = list(path.iterdir()) if on_disk.is_dir(path) else []
+    return inside[0] if len(inside) == 1 and on_disk.is_file(inside[0]) and \
         inside[0].suffix != ".c" else path
 
 
@@ -206,7 +197,7 @@ def _writable(root: pathlib.Path, copy: pathlib.Path) -> pathlib.Path:
     """The package, or a copy where it may not be written to: things are built in
     it. What has been built there before is built in the copy, too."""
     places = (root, root / "build", root / "build" / "release")
-    if all(os.access(one, os.W_OK) for one in places if one.exists()):
+    if all(os.access(one, os.W_OK) for one in places if on_disk.exists(one)):
         return root
     shutil.copytree(root, copy, symlinks=True)
     for folder, _, _ in os.walk(copy):
@@ -221,7 +212,7 @@ def close(root: pathlib.Path = ROOT) -> List[str]:
     for name, mode in (("solution", 0o700), (SECRET, 0o600)):
         path = root / name
         try:
-            if path.exists():
+            if on_disk.exists(path):
                 path.chmod(mode)
         except PermissionError:  # it is somebody else's
             found.append(f"other users of this machine can read {path}; run "
@@ -233,18 +224,18 @@ def _command(top: pathlib.Path, path: pathlib.Path, labs: Sequence[str],
              settings: Settings, root: pathlib.Path) -> List[str]:
     secret = root / SECRET
     kind = ["--official", "--secret", str(secret)] \
-        if secret.is_file() else ["--processes", "--sandbox", "auto"]
+        if on_disk.is_file(secret) else ["--processes", "--sandbox", "auto"]
     return [sys.executable, "-B", str(root / "grader" / "grade"),
             *labs, "--submission", str(top), *settings.options(),
             *kind, "--allow-weak-sandbox", *settings.words, "--json", str(path)]
 
 
-def _grade(command: Sequence[str], root: pathlib.Path, limit: _Time) -> str:
-    """Runs the grader while there is time, and no longer; what it printed."""
-    with tempfile.TemporaryFile() as output:
+def _grade(command: Sequence[str], root: pathlib.Path, limit: _Time) -> Tuple[str, str]:
+    """Runs the grader while there is time. Returns all that it printed, and its error."""
+    with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
         process = subprocess.Popen(
             command, cwd=root, stdin=subprocess.DEVNULL, stdout=output,
-            stderr=subprocess.STDOUT, start_new_session=True,
+            stderr=errors, start_new_session=True,
             env={**os.environ, "NO_COLOR": "1"})
         try:
             process.wait(timeout=max(0.0, limit.left_s()))
@@ -253,7 +244,10 @@ def _grade(command: Sequence[str], root: pathlib.Path, limit: _Time) -> str:
         finally:
             reaper.end_group(process, 0.8 * limit.kept_s)
         output.seek(0)
-        return output.read().decode(errors="replace")
+        errors.seek(0)
+        said, why = (file.read().decode(errors="replace") for file in (output, errors))
+    is_crash = process.returncode == 1  # Students see only the last line of a traceback.
+    return said + why, why.strip().rpartition("\n")[2] if is_crash else why.strip()
 
 
 def main(words: Optional[Sequence[str]] = None) -> int:

@@ -14,11 +14,10 @@ import datetime
 import os
 import pathlib
 import tempfile
-from typing import Any, Dict, List, Mapping, Optional, Sequence
+from typing import List, Optional, Sequence
 
 from basics import on_disk, privacy
 
-from . import admission
 from .common.trouble import Trouble
 from .intake import entries, unpack
 from .intake.entries import Entry
@@ -26,6 +25,7 @@ from .intake.platforms import Said
 from .marks import partners
 from .reports.inputs import Inputs, everyone
 from .results import pending, store, summary
+from .results.records import Person, from_json
 from .results.store import Graded
 from .roster import identity, matching
 
@@ -34,7 +34,7 @@ GIVEN, _RECORD, _FILES = "given", "given.json", "files"
 
 def check_new(entry: Entry, inputs: Inputs, labs: Sequence[str]) -> None:
     """Raises Trouble if a file's name would give a student a second row."""
-    if entry.people or admission.stored(inputs.results, entry.student):
+    if entry.people or store.meta_of(inputs.results, entry.student):
         return
     with contextlib.suppress(identity.Unknown):
         row = _row_of(entry.student, inputs, labs)
@@ -52,12 +52,13 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
     except identity.Unknown as error:
         if inputs.rosters or error.similar:
             raise
-        row = Graded.of(entries.plain(name), inputs.results, {"absent": True})
+        row = Graded(entries.plain(name), inputs.results)
     place = inputs.results / GIVEN / row.student
-    entry = _entry(place, {**vars(row.person), **vars(row.upload)})
-    facts = {**entry.facts(), "upload": row.upload.digest or ""}
-    if row.upload.is_given:
-        facts = store.read_json(place / _RECORD) or facts
+    entry = _entry(place, row)
+    replaced = row.upload.is_given and _replaced(place)
+    if not replaced:
+        replaced = entry.row(inputs.results)
+        replaced.upload.digest = row.upload.digest or ""
     privacy.mkdir(place.parent)
     with tempfile.TemporaryDirectory(dir=place.parent, prefix=".") as scratch:
         made = pathlib.Path(scratch, GIVEN)
@@ -68,12 +69,12 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
             row.upload.handed_in or entries.newest_time(paths))
         for path in files.rglob("*"):
             os.utime(path, (when.timestamp(), when.timestamp()))
-        store.write_json(made / _RECORD, facts)
+        store.write_json(made / _RECORD, replaced.facts())
         privacy.grant(made, place)
         store.settle(made, place, None)
     print(f"These files count for {identity.label(row)}"
           + (", with the time of the upload that they replace"
-             if facts["upload"] else "")
+             if replaced.upload.digest else "")
           + f"; to undo that, delete {place} and grade again")
     return entry
 
@@ -82,15 +83,15 @@ def applied(found: Sequence[Entry], inputs: Inputs) -> List[Entry]:
     """A download's entries, with the given files that still count."""
     by_student = {entry.student: entry for entry in found}
     for place in on_disk.children(inputs.results / GIVEN):
-        is_scratch = place.name.startswith(".")
-        if is_scratch or not (facts := store.read_json(place / _RECORD)):
+        if place.name.startswith(".") or not (replaced := _replaced(place)):
             continue
-        entry = _entry(place, facts)
+        entry = _entry(place, replaced)
         upload = by_student.get(entry.student)
         if upload is None and (upload := _first_upload(entry, found, inputs)):
             del by_student[upload.student]
             by_student[entry.student] = upload.as_of(entry.student)
-        elif not upload or unpack.fingerprint(upload) == facts["upload"]:
+        elif not upload or \
+                unpack.fingerprint(upload.paths) == replaced.upload.digest:
             by_student[entry.student] = entry
     return list(by_student.values())
 
@@ -99,9 +100,9 @@ def _row_of(name: str, inputs: Inputs, labs: Sequence[str]) -> Graded:
     """The upload of the student or the team, or else the student's row."""
     results = inputs.results
     own = pending.with_pending(results, summary.read_all(results))
-    teams, _ = everyone(results, own, inputs, labs)
+    teams, _ = everyone(inputs, own, labs)
     directory = identity.Directory(partners.members(teams))
-    row = directory.row(directory.find(name, "--student"))
+    row = directory.row(directory.find_all(name, "--student")[0])
     team = next(team for team in teams if row in team.members)
     uploads = [partners.submitter(upload) for upload in team.uploads]
     if not uploads:
@@ -111,31 +112,34 @@ def _row_of(name: str, inputs: Inputs, labs: Sequence[str]) -> Graded:
     return next(upload for upload in own if upload.student == home)
 
 
-def _entry(place: pathlib.Path, facts: Mapping[str, Any]) -> Entry:
-    """The entry that `facts` describe, without its other attempts."""
-    student, top = place.name, place.absolute() / _FILES
-    people: Dict[str, Mapping[str, Any]] = {student: facts,
-                                            **facts.get("partner_ids", {})}
-    said = tuple(Said(name, own.get("id", ""), name=own.get("name", ""),
-                      ids=tuple(own.get("ids", ())),
-                      labels=tuple(own.get("labels", ())))
+def _replaced(place: pathlib.Path) -> Optional[Graded]:
+    facts = store.read_json(place / _RECORD)
+    return Graded.of(place.name, place, facts) if facts else None
+
+
+def _entry(place: pathlib.Path, row: Graded) -> Entry:
+    """The entry for a row's upload, without its other attempts."""
+    upload = row.upload
+    people = {row.student: row.person, **{
+        name: from_json(Person, known)
+        for name, known in row.person.partner_ids.items()}}
+    said = tuple(Said(name, own.id, name=own.name, ids=tuple(own.ids),
+                      labels=tuple(own.labels))
                  for name, own in people.items())
-    name = next(iter(facts.get("paths", ())), student)
-    return Entry(student, (top / name,), facts.get("id", ""),
-                 facts.get("late", False),
-                 "" if facts.get("absent") else facts.get("when", ""),
-                 tuple(people)[1:], said, version=facts.get("version", 0),
-                 serial=facts.get("serial", 0), is_given=True)
+    name = next(iter(row.person.paths), row.student)
+    return Entry(row.student, (place.absolute() / _FILES / name,),
+                 row.person.id, upload.late,
+                 "" if upload.absent else upload.when, tuple(people)[1:], said,
+                 version=upload.version, serial=upload.serial, is_given=True)
 
 
 def _first_upload(entry: Entry, found: Sequence[Entry], inputs: Inputs
                   ) -> Optional[Entry]:
     """A student who had no upload may have one now, under another name."""
     own = entry.people[0]
-    rows = [Graded.of(upload.student, inputs.results, upload.facts())
-            for upload in found]
-    for kept in inputs.rosters:
-        people = matching.match(kept.roster, rows).people
+    rows = [upload.row(inputs.results) for upload in found]
+    for roster in inputs.rosters:
+        people = matching.match(roster, rows).people
         for upload in found:
             person = people.get(upload.student)
             if person and person.name == own.name and \

@@ -13,7 +13,7 @@ from typing import Any, Dict, List, Mapping, Sequence
 from basics import on_disk, privacy
 
 from . import admission
-from .intake.attempt import from_json
+from .results.attempt import Attempt
 from .ledger import book
 from .reports import marks_table
 from .results import history, pending, store
@@ -57,7 +57,7 @@ def _join_history(results: pathlib.Path, split: Mapping[str, str]) -> None:
     records = history.read(results)
     reported = marks_table.reported_times(results)
     for former, name in split.items():  # the newest first
-        old = admission.stored(results, former)
+        old = store.meta_of(results, former)
         if old:
             admission.save(results, old, records, reported)
         if former in records:
@@ -99,10 +99,11 @@ def _rename_in(facts: Dict[str, Any], name: str, known: KnownStudents) -> None:
     for student in set(students) & set(split.values()):
         students[student]["labels"] = known.labels_of(student)
     facts["student"] = name
-    for at, attempt in enumerate(map(from_json, facts.get("offered", ()))):
+    offered = map(Attempt.from_json, facts.get("offered", ()))
+    for at, attempt in enumerate(offered):
         facts["offered"][at] = attempt._replace(
             authors=tuple(_renamed(attempt.authors, split))).as_json()
     if facts.get("attempt"):
-        graded = from_json(facts["attempt"])
+        graded = Attempt.from_json(facts["attempt"])
         facts["attempt"] = graded._replace(
             home=split.get(graded.home, graded.home)).as_json()

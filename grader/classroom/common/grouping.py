@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
 
-from .notice import ABOUT, Names, Notice, identity_of, notice
+from .notice import ABOUT, Names, Notice, identity_of, notice, students_of
 
 LISTING = "listing"  # Its facts are a summary, its items and an ending.
 
@@ -14,7 +14,7 @@ LISTING = "listing"  # Its facts are a summary, its items and an ending.
 _SUMMARIES: Dict[str, Tuple[str, str]] = {
     "refused": (
         "these uploads could not be graded, and get 0. To grade other files "
-        "instead, use --one FILE --student NAME", "{0}: {1}"),
+        "instead, use --one FILE --student NAME", "{0}: {1.summary}"),
     "late-without-time": (
         "Canvas flags these submissions as late but gives no time, so no "
         "penalty was applied. Enter the times in late-times.csv, and give "
@@ -203,25 +203,21 @@ class _Effect(NamedTuple):
     """A kind of warning that becomes a sentence of its cause's warning, if
     that lists all of its students."""
 
-    causes: Tuple[str, ...]  # Their last fact lists their students.
-    sentence: str
-    fact: int                # the one that the sentence lists
-    lists_students: bool = True
+    causes: Tuple[str, ...]
+    sentence: str  # It lists the students, or else the last fact.
 
 
 _EFFECTS = {
     "untimed": _Effect(
         ("not-listed", "not-in-gradebook", "unread-times"),
-        "Also, no submission time is known for {}, so they count as on time",
-        0),
+        "Also, no submission time is known for {}, so they count as on time"),
     "time-without-work": _Effect(
-        ("many-missing",), "A submission time is known for {}", 0),
+        ("many-missing",), "A submission time is known for {}"),
     "early-download": _Effect(
         ("many-missing",),
-        "The submissions were graded before the deadline of {}", 0),
+        "The submissions were graded before the deadline of {}"),
     "empty-section": _Effect(
-        ("many-missing",), "Nobody in section {} has a submission", 1,
-        lists_students=False)}
+        ("many-missing",), "Nobody in section {} has a submission")}
 
 
 class _Part(NamedTuple):
@@ -241,8 +237,6 @@ def _part(warning: Notice) -> Optional[_Part]:
         kind, facts = inner.kind, (subject, *inner.facts)
     if kind not in _SUMMARIES:
         return None
-    if kind == "refused":  # The rest is advice for the student.
-        facts = facts[0], str(facts[1]).partition("; ")[0]
     summary, item = _SUMMARIES[kind]
     return _Part(kind, summary, item.format(
         *facts, text=replace(warning, advice=""),
@@ -250,21 +244,14 @@ def _part(warning: Notice) -> Optional[_Part]:
                          for name, days in zip(facts[::2], facts[1::2]))))
 
 
-def _listed(group: Sequence[Notice], fact: int) -> List[str]:
-    """The names in one fact of each warning."""
-    names: List[str] = []
-    for warning in group:
-        value = warning.facts[fact]
-        names += value.labels if isinstance(value, Names) else [str(value)]
-    return names
+def _students(*warnings: Notice) -> Set[str]:
+    return {name for warning in warnings
+            for name in students_of(warning) or ()}
 
 
 def _explains(cause: Notice, group: Sequence[Notice]) -> bool:
-    effect = _EFFECTS[group[0].kind]
-    if cause.kind not in effect.causes:
-        return False
-    return not effect.lists_students or cause.kind == "unread-times" or \
-        set(_listed(group, effect.fact)) <= set(_listed([cause], -1))
+    return cause.kind in _EFFECTS[group[0].kind].causes and (
+        cause.kind == "unread-times" or _students(*group) <= _students(cause))
 
 
 def by_cause(warnings: Sequence[Notice]) -> List[List[Notice]]:
@@ -285,17 +272,16 @@ def by_cause(warnings: Sequence[Notice]) -> List[List[Notice]]:
 
 
 def _effects(cause: Notice, effects: Sequence[Notice]) -> str:
-    students = set(_listed([cause], -1))
     text = ""
     for kind in dict.fromkeys(warning.kind for warning in effects):
-        effect = _EFFECTS[kind]
-        names = _listed([warning for warning in effects
-                         if warning.kind == kind], effect.fact)
-        if not effect.lists_students:
-            listing = " or ".join(f"'{name}'" for name in names)
+        own = [warning for warning in effects if warning.kind == kind]
+        if not _students(*own):
+            listing = " or ".join(f"'{warning.facts[-1]}'" for warning in own)
+        elif _students(*own) == _students(cause):
+            listing = "them"
         else:
-            listing = "them" if set(names) == students else "; ".join(names)
-        text += f". {effect.sentence.format(listing)}"
+            listing = "; ".join(str(warning.facts[0]) for warning in own)
+        text += f". {_EFFECTS[kind].sentence.format(listing)}"
     return text
 
 

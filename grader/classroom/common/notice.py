@@ -4,22 +4,30 @@ from __future__ import annotations
 
 import functools
 from dataclasses import dataclass, replace
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
+from typing import (Any, Callable, Dict, Iterable, List, NamedTuple, Optional,
+                    Sequence, Tuple)
 
 ABOUT = "about"  # Its facts are a subject and another Notice.
-TEXT = ""        # Its only fact is a text, from which its code follows.
+TEXT = ""        # Its code follows from its text.
 
 
 @dataclass(frozen=True)
 class Names:
     """A fact that names students."""
 
-    labels: Sequence[str]
+    labels: Sequence[object]
     students: Sequence[str]  # their directories
     joint: str = "; "
 
     def __str__(self) -> str:
-        return self.joint.join(self.labels)
+        return self.joint.join(map(str, self.labels))
+
+
+class Lines(NamedTuple):
+    """The rows of a table that a warning is about."""
+
+    numbers: Sequence[int]
+    table: Sequence[Any]  # its rows, each with a line, a name and ids
 
 
 @dataclass(frozen=True, eq=False)
@@ -33,6 +41,7 @@ class Notice:
     advice: str = ""  # A summary of several warnings has its own.
     code_facts: Tuple[object, ...] = ()  # If any, the code follows from these.
     students: Optional[Sequence[str]] = None  # if no fact names them
+    lines: Optional[Lines] = None     # if only a table names them
     is_settled: bool = False          # It has its code, or needs none.
     parts: Tuple[Notice, ...] = ()    # the warnings that it stands for
 
@@ -82,8 +91,9 @@ class Reason:
 
 
 def notice(kind: str, template: str, *facts: object, advice: str = "",
-           students: Optional[Sequence[str]] = None) -> Notice:
-    return Notice(kind, template, facts, advice, students=students)
+           students: Optional[Sequence[str]] = None,
+           lines: Optional[Lines] = None) -> Notice:
+    return Notice(kind, template, facts, advice, (), students, lines)
 
 
 def from_text(text: object) -> Notice:
@@ -95,12 +105,13 @@ def about(subject: object, notices: Iterable[Notice]) -> List[Notice]:
     return [notice(ABOUT, "{}: {}", subject, inner) for inner in notices]
 
 
-def identity_of(fact: object) -> str:
+def identity_of(fact: object, text_of: Callable[[object], str] = str) -> str:
     if isinstance(fact, Exception) and fact.args:
         fact = fact.args[0]
     if isinstance(fact, Notice) and fact.kind != TEXT:
-        return f"{fact.kind}({'|'.join(map(identity_of, fact.facts))})"
-    return str(fact)
+        inner = "|".join(identity_of(each, text_of) for each in fact.facts)
+        return f"{fact.kind}({inner})"
+    return text_of(fact)
 
 
 def causes(warnings: Iterable[Notice]) -> List[Notice]:

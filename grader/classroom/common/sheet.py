@@ -17,7 +17,7 @@ import io
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import Iterator, List, Optional, Sequence
+from typing import Dict, Iterator, List, Optional, Sequence
 
 from basics import denied
 
@@ -138,6 +138,11 @@ class Sheet:
                 return at
         return None
 
+    def records(self) -> List[Dict[str, str]]:
+        """The rows by the headings in the first."""
+        header = self.rows[0].values
+        return [dict(zip(header, row.values)) for row in self.rows[1:]]
+
     def number(self, value: float) -> str:
         """With the decimal sign that the file has."""
         return f"{round(value, 2):.10g}".replace(".", self._decimal_sign)
@@ -171,29 +176,20 @@ def _comma(text: str) -> str:
     return max(_SIGNS, key=fits) if lines else ","
 
 
-def line(cells: List[object], comma: str = ",") -> str:
-    """A row of ours. Spreadsheets take what begins with = + - @ for a formula:
-    such text gets an apostrophe."""
-    return comma.join(_quoted(cell) for cell in cells) + "\n"
+def line(cells: Sequence[object], comma: str = ",") -> str:
+    """A row of ours, with commas in numbers where semicolons stand between
+    cells. Text that a spreadsheet would take for a formula gets an apostrophe."""
+    def text(cell: object) -> object:
+        if isinstance(cell, float):
+            return f"{cell:.10g}".replace(".", "," if comma == ";" else ".")
+        is_formula = isinstance(cell, str) and cell.startswith(tuple("=+-@\t"))
+        return f"'{cell}" if is_formula else cell
+
+    file = io.StringIO()
+    csv.writer(file, delimiter=comma).writerow(map(text, cells))
+    return file.getvalue().removesuffix("\r\n") + "\n"
 
 
 def table(rows: Sequence[Sequence[object]], comma: str = ",") -> str:
-    """A whole file of ours, which Excel opens by a click: with a mark, and with
-    commas in numbers where semicolons stand between cells."""
-    return BOM + "".join(line([
-        f"{cell:.10g}".replace(".", ",") if comma == ";"
-        and isinstance(cell, float) else cell for cell in row], comma)
-        for row in rows)
-
-
-def _quoted(cell: object) -> str:
-    if cell is None:
-        return ""
-    if isinstance(cell, float):
-        return f"{cell:.10g}"
-    text = str(cell)
-    if isinstance(cell, str) and text[:1] in ("=", "+", "-", "@", "\t"):
-        text = "'" + text
-    if re.search(r'[",;\r\n]', text):
-        text = '"' + text.replace('"', '""') + '"'
-    return text
+    """A whole file of ours, with the mark by which Excel knows UTF-8."""
+    return BOM + "".join(line(row, comma) for row in rows)

@@ -56,12 +56,6 @@ class Posted:
     def path(self, platform: str) -> pathlib.Path:
         return self._results / f"{platform}.csv"
 
-    def _exists(self, platform: str) -> bool:
-        return on_disk.exists(self.path(platform))
-
-    def _save(self) -> None:
-        store.write_json(self._results / store.POSTED, self._data)
-
     def values(self, column: str) -> Dict[str, List[str]]:
         """Person's number -> our values that the platform may hold now."""
         found: Dict[str, List[str]] = \
@@ -78,7 +72,7 @@ class Posted:
         self._data[platform] = _digest(told)
         self._data[f"{platform}: dropped"] = _dropped(told)
         self._data[f"{platform}: doubted"] = sorted(told.doubted)
-        self._save()
+        store.write_json(self._results / store.POSTED, self._data)
         store.write_bytes(self.path(platform), data)
 
     def remove_stale(self, told: Optional[Class],
@@ -87,7 +81,7 @@ class Posted:
         """Deletes the files that were made from other grades than told's,
         except inputs of this command. Returns their platforms."""
         inputs = [path.resolve() for path in spared if path]
-        stale = [one for one in PLATFORMS if self._exists(one)
+        stale = [one for one in PLATFORMS if on_disk.exists(self.path(one))
                  and self.path(one).resolve() not in inputs
                  and (told is None or not self._is_current(one, told))]
         for platform in stale:
@@ -160,7 +154,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
                     sheet.number(old * each) for each in {1.0, factor})
             if cells.set(person, sheet.number(mark.final * factor)):
                 filled.ours.append((person, one, mark))
-    strangers = [label(one) for one in found.strangers
+    strangers = [one for one in found.strangers
                  if not one.person.dropped
                  and not told.mark_of(one.student).is_missing]
     if waiting and not has_old_grade:  # The warning about them says the rest.
@@ -168,15 +162,16 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
                             f"stay empty: {'; '.join(waiting)}")
         waiting = []
     filled.warnings += found.doubts + [
-        notice(kind, template, where, Names(names, ()))
+        notice(kind, template, where, names)
         for kind, template, where, names in (
             ("pending-cells", "not graded yet, so their cells in {} were not "
-             "changed: {}", platform, waiting),
+             "changed: {}", platform, Names(waiting, ())),
             ("not-in-gradebook", "not found in {}, so their grades were not "
-             "posted: {}", roster.name, strangers),
+             "posted: {}", roster.name, named(*strangers)),
             ("hand-entered", "these grades were entered by hand and were kept "
-             "(to replace one, empty its cell): {1}", platform, cells.kept))
-        if names]
+             "(to replace one, empty its cell): {1}", platform,
+             Names(cells.kept, ())))
+        if names.labels]
     _fill_absent(cells, absent, request.missing, filled)
     filled.warnings += [
         *_empty_sections(roster, absent), *_before_deadline(told)]

@@ -9,14 +9,15 @@ from __future__ import annotations
 
 import asyncio
 import fcntl
+import json
 import os
 import pathlib
 import pickle
 import signal
 import sys
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
-from typing import Dict, Iterator, List, Optional, Sequence
+from dataclasses import replace
+from typing import Dict, Iterator, List, Sequence
 
 from basics import privacy
 from conclave.common import surroundings
@@ -26,32 +27,10 @@ from ..common.trouble import Trouble
 from ..intake.entries import Entry
 from ..results import store
 from . import grading
-from .one import (GRADED, KEPT, REFUSED, TROUBLE, Bench, NeedsGrader, Outcome, _up_to_date,
-                  grade_one)
+from .one import KEPT, TROUBLE, Bench, NeedsGrader, Outcome, grade_one, up_to_date
 
 COMMAND = grading.ROOT / "grader" / "grade-class"
 _TICK_S = 1.0
-
-
-@dataclass(frozen=True)
-class Job:
-    """One submission to grade."""
-
-    entry: Entry
-    again: bool = False
-
-    @property
-    def name(self) -> str:
-        return self.entry.student + " again" * self.again
-
-
-@dataclass(frozen=True)
-class Ended:
-    """How it went: one of GRADED, KEPT, REFUSED, TROUBLE; and in words."""
-
-    job: Job
-    how: str
-    line: str
 
 
 @contextmanager
@@ -73,11 +52,12 @@ def claim(results: pathlib.Path, part: str = "") -> Iterator[None]:
         yield
 
 
-def do_job() -> Outcome:
-    """What the process of one job does."""
+def do_job() -> int:
+    """What the process of one job does. Its last line is the outcome."""
     bench, entry = pickle.load(sys.stdin.buffer)
     grading.hold_leash()
-    return grade_one(bench, entry)
+    print(json.dumps(grade_one(bench, entry)))
+    return 0
 
 
 class Crew:
@@ -87,16 +67,16 @@ class Crew:
         self._bench = bench
         self._jobs = jobs
         self._progress = progress
-        self._ended: List[Ended] = []
+        self._ended: List[Outcome] = []
         self._turns: Dict[str, asyncio.Lock] = {}  # by work
 
-    def run(self, jobs: Sequence[Job]) -> List[Ended]:
+    def run(self, entries: Sequence[Entry]) -> List[Outcome]:
         """All of them. KeyboardInterrupt after having stopped what ran."""
-        asyncio.run(self._run(jobs))
+        asyncio.run(self._run(entries))
         return self._ended
 
-    async def _run(self, jobs: Sequence[Job]) -> None:
-        waiting = list(jobs)
+    async def _run(self, entries: Sequence[Entry]) -> None:
+        waiting = list(entries)
         tasks = [asyncio.ensure_future(self._work(waiting))
                  for _ in range(min(self._jobs, len(waiting)))]
         everybody = asyncio.gather(*tasks)
@@ -118,73 +98,62 @@ class Crew:
             await asyncio.sleep(_TICK_S)
             self._progress.tick()
 
-    async def _work(self, waiting: List[Job]) -> None:
+    async def _work(self, waiting: List[Entry]) -> None:
         while waiting:
-            job = waiting.pop(0)
-            self._progress.started(job.name)
-            ended = await self._grade(job)
-            self._ended.append(ended)
-            self._progress.ended(job.name, ended.line, ended.how == KEPT)
+            entry, is_again = waiting.pop(0), self._bench.again
+            name = entry.student + " again" * is_again
+            self._progress.started(name)
+            outcome = await self._grade(entry)
+            self._ended.append(outcome)
+            self._progress.ended(name, outcome.line + " (second run)" * is_again,
+                                 outcome.how == KEPT)
 
-    async def _grade(self, job: Job) -> Ended:
+    async def _grade(self, entry: Entry) -> Outcome:
         await asyncio.sleep(0)  # Signals are handled only between tasks.
         try:
-            return self._reuse(job)
+            return self._reuse(entry)
         except NeedsGrader as need:
-            work = need.work or job.name
+            work = need.work or entry.student
         is_first = work not in self._turns
         async with self._turns.setdefault(work, asyncio.Lock()):
             if is_first:
-                return await self._start(job)
+                return await self._start(entry)
         try:
-            return self._reuse(job)
+            return self._reuse(entry)
         except NeedsGrader:  # The first grade had trouble.
-            return await self._start(job)
+            return await self._start(entry)
 
-    def _reuse(self, job: Job) -> Ended:
+    def _reuse(self, entry: Entry) -> Outcome:
         """Raises NeedsGrader."""
-        if self._bench.fresh:
-            raise NeedsGrader("")
-        bench = replace(self._bench, again=job.again, runs_grader=False)
-        outcome = _up_to_date(bench, job.entry)
-        if outcome is None and job.again:
+        outcome = up_to_date(self._bench, entry)
+        if outcome is None and (self._bench.again or self._bench.fresh):
             raise NeedsGrader("")
         try:
-            outcome = outcome or grade_one(bench, job.entry)
+            return outcome or grade_one(replace(self._bench, runs_grader=False), entry)
         except NeedsGrader:
             raise
         except Exception:  # The process reports it, for this student only.
             raise NeedsGrader("") from None
-        return self._told(job, 0, f"{outcome.how} {outcome.line()}")
 
-    async def _start(self, job: Job) -> Ended:
+    async def _start(self, entry: Entry) -> Outcome:
         process = await asyncio.create_subprocess_exec(
             sys.executable, "-B", str(COMMAND), "--on-leash", "--out", str(self._bench.results),
             stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.STDOUT, start_new_session=True)
         try:
             assert process.stdin is not None and process.stdout is not None
-            process.stdin.write(pickle.dumps((replace(self._bench, again=job.again), job.entry)))
+            process.stdin.write(pickle.dumps((self._bench, entry)))
             said = await process.stdout.read()
             await process.wait()
         except asyncio.CancelledError:
             process.terminate()
             await process.wait()
             raise
-        return self._told(job, process.returncode,
-                          said.decode(errors="replace").strip())
-
-    def _told(self, job: Job, status: Optional[int], said: str) -> Ended:
-        """What a job said: how it went, and a line."""
-        last = said.split("\n")[-1] if said else ""
-        how, _, line = last.partition(" ")
-        if how not in (GRADED, KEPT, REFUSED, TROUBLE):
-            how, line = TROUBLE, (f"{job.entry.student}: grading exited with "
-                                  f"status {status}: "
-                                  f"{last or 'no error message'}")
-        if job.again:
-            line += " (second run)"
-        return Ended(job, how, line)
+        last = said.decode(errors="replace").strip().rpartition("\n")[2]
+        if process.returncode == 0:
+            return Outcome(*json.loads(last))
+        return Outcome(TROUBLE, f"{entry.student}: grading exited with status "
+                                f"{process.returncode}: {last or 'no error message'}")
 
 
 def sample(entries: Sequence[Entry], results: pathlib.Path, count: int

@@ -15,9 +15,9 @@ import pathlib
 import subprocess
 import sys
 from contextlib import contextmanager
-from dataclasses import dataclass
 from typing import Iterator, List, Optional
 
+from basics import on_disk
 from conclave.common.cpus import usable_cpus
 
 from ..common.progress import Progress
@@ -57,19 +57,18 @@ def half_a_core() -> Iterator[str]:
 def compare_loads(results: pathlib.Path, options: Options, entry: Entry,
                   copies: int, grader: Optional[pathlib.Path]) -> int:
     """Grades under each load and says what differs. Trouble."""
-    if not entry.paths[0].exists():
+    if not on_disk.exists(entry.paths[0]):
         raise Trouble(f"{entry.paths[0]} does not exist")
     entry = dataclasses.replace(
         entry, paths=tuple(path.absolute() for path in entry.paths))
     with crew.claim(results):
         one.sweep(results)
-        bench = one.prepare(results, options, grader, fresh=True)
+        bench = dataclasses.replace(one.prepare(results, options, grader), fresh=True)
         progress = Progress(copies + 2, copies)
 
         def grade(names: List[str]) -> None:
             team = crew.Crew(bench, len(names), progress)
-            for ended in team.run([crew.Job(dataclasses.replace(
-                    entry, student=name)) for name in names]):
+            for ended in team.run([entry.as_of(name) for name in names]):
                 if ended.how == one.TROUBLE:
                     raise Trouble(f"a run did not finish: {ended.line}")
 
@@ -107,27 +106,11 @@ def _judge(results: pathlib.Path, names: List[str]) -> int:
     return EXIT_DIFFERENT if different else EXIT_SAME
 
 
-@dataclass(frozen=True)
-class Pair:
-    """One submission, graded twice."""
-
-    student: str
-    score: float
-    again: float
-    tests: List[str]   # that went otherwise
-
-    @property
-    def same(self) -> bool:
-        return not self.tests and self.score == self.again
-
-
-def pairs(results: pathlib.Path) -> List[Pair]:
+def pairs(results: pathlib.Path) -> List[compare.Pair]:
     """All that were graded twice with the same key."""
     found = []
-    for second in store.read_all(results, store.AGAIN):
+    for second in store.each(results, store.AGAIN):
         first = store.read(results / store.STUDENTS / second.student)
         if first is not None and first.grading.key == second.grading.key:
-            found.append(Pair(
-                first.student, first.score, second.score,
-                compare.differences(first.result, second.result)))
+            found.append(compare.pair(first, second))
     return found

@@ -1,28 +1,27 @@
-"""Finds out which attempts have no code, before one of them is selected."""
+"""Looks into a student's attempts without grading them."""
 
 from __future__ import annotations
 
-import dataclasses
 import pathlib
-import tempfile
+from dataclasses import replace
 from typing import Dict, Mapping, Sequence
 
 from basics import on_disk
-from basics.lab_names import name_of
 
-from ..intake import written_work, download, written
-from ..intake.written_work import Wanted
-from ..intake.attempt import FILES, SAVED, TAG
-from ..intake.content import untouched
-from ..intake.digests import MAX_ATTEMPTS
+from ..intake import download
 from ..intake.entries import Entry
-from ..intake.unpack import Refused, fingerprint
+from ..intake.unpack import fingerprint
+from ..intake.written_work import Wanted, taken
 from ..results import inspections, history
+from ..results.attempt import FILES, SAVED, TAG
+
+MAX_ATTEMPTS = 20  # of one student in one download, the newest
 
 
 def inspect(results: pathlib.Path, entries: Sequence[Entry],
             uploads: Mapping[str, str], wanted: Wanted) -> None:
-    """Records each attempt that is new. `uploads` has each entry's digest."""
+    """Records whether each new attempt has code, and saves the written work of
+    those without. `uploads` has each entry's digest."""
     settings = [list(wanted.labs), {
         lab: list(patterns) for lab, patterns in wanted.documents.items()}]
     has_code = inspections.read(results, settings)
@@ -33,7 +32,11 @@ def inspect(results: pathlib.Path, entries: Sequence[Entry],
         for key, attempt in attempts.items():
             version = _version(attempt, key)
             if version not in has_code and not download.damage(entry):
-                has_code[version] = _has_code(attempt, wanted, results, key)
+                with taken(attempt, wanted) as work:
+                    has_code[version] = work.has_code
+                if not work.has_code:
+                    work.save(inspections.written_work(results, entry.student,
+                                                       key))
             if version in has_code:
                 has_code[key] = has_code[version]
     inspections.write(results, settings, has_code)
@@ -44,8 +47,7 @@ def _version(entry: Entry, key: str) -> str:
     its files' names, and the staff may replace those files."""
     if not entry.attempt or entry.attempt.kind != FILES:
         return key
-    paths = map(entry.paths[0].with_name, entry.attempt.id.split("/"))
-    return key + "/" + fingerprint(Entry("", tuple(paths)))
+    return key + "/" + fingerprint(entry.paths_of(entry.attempt))
 
 
 def _attempts(results: pathlib.Path, entry: Entry, upload: str,
@@ -56,8 +58,7 @@ def _attempts(results: pathlib.Path, entry: Entry, upload: str,
     offered = [attempt for attempt in entry.offered
                if attempt.kind in (FILES, TAG) and attempt.id]
     for attempt in offered[:MAX_ATTEMPTS]:
-        found[f"{attempt.kind}/{attempt.id}"] = dataclasses.replace(
-            entry, attempt=attempt)
+        found[f"{attempt.kind}/{attempt.id}"] = replace(entry, attempt=attempt)
     for record in records:
         saved = history.files_of(results, entry.student, record.work)
         if record.work and on_disk.is_dir(saved):
@@ -65,26 +66,15 @@ def _attempts(results: pathlib.Path, entry: Entry, upload: str,
     return found
 
 
-def _has_code(entry: Entry, wanted: Wanted, results: pathlib.Path, key: str
-              ) -> bool:
-    """False if it is refused, or has only starter code. Its written work is
-    then saved."""
-    with tempfile.TemporaryDirectory(prefix="cv-class-") as name:
-        files = pathlib.Path(name, "files")
-        try:
-            work = written_work.unpack(entry, files, wanted)
-        except Refused:
-            return False
-        try:
-            top, notes = written.gather(files, wanted.stages, wanted.labs,
-                                        wanted.kit)
-            if any(on_disk.is_dir(top / stage)
-                   and untouched(stage) not in notes
-                   for stage in wanted.stages
-                   if name_of(stage) in wanted.labs):
-                return True
-        except Refused:
-            pass
-    if work.files:
-        work.save(inspections.written_work(results, entry.student, key))
-    return False
+def earlier_contents(entry: Entry, wanted: Wanted) -> Dict[str, str]:
+    """The digests of the earlier attempts in the download, by their times,
+    or else by their ids."""
+    earlier = [attempt for at, attempt in enumerate(entry.offered)
+               if attempt.kind == FILES
+               or attempt.kind == TAG and attempt.id and at > 0]
+    found = {}
+    for attempt in earlier[:MAX_ATTEMPTS]:
+        with taken(replace(entry, attempt=attempt), wanted) as work:
+            if work.top:
+                found[attempt.when or attempt.id] = work.digest()
+    return found

@@ -8,53 +8,36 @@ refused then is refused here, with the same sentence.
 
 from __future__ import annotations
 
-import pathlib
-import tempfile
-from typing import List, Mapping, Sequence, Tuple
+from typing import List, Sequence, Tuple
 
-from ..intake import written_work, download, written
+from ..intake import download
 from ..intake.entries import Entry
-from ..intake.unpack import Refused
-from . import grading
-
-_INDENT = "    "
+from ..intake.written_work import Wanted, Work, taken
 
 
-def look(found: Sequence[Entry], labs: Sequence[str],
-         documents: Mapping[str, Sequence[str]] = {}
+def look(found: Sequence[Entry], wanted: Wanted
          ) -> Tuple[List[str], List[str]]:
     """Lines for the terminal, and who cannot be graded."""
-    names, graded = grading.stages(), grading.check_labs(labs)
     lines: List[str] = []
     refused: List[str] = []
     for entry in found:
-        with tempfile.TemporaryDirectory(prefix="cv-class-") as folder:
-            files = pathlib.Path(folder) / "files"
-            try:
-                damage = download.damage(entry)
-                if damage:
-                    raise Refused(damage)
-                work = written_work.unpack(
-                    entry, files, written_work.Wanted(
-                        names, graded, grading.ROOT, documents))
-                top, more = written.gather(files, names, graded, grading.ROOT)
-                held = ", ".join(
-                    name + _with_written_work(name, work)
-                    for name in names if (top / name).is_dir())
-                lines += _told(f"{entry.student}: {held}",
-                               work.findings + more + work.notes)
-            except Refused as error:
-                refused.append(entry.student)
-                lines += _told(f"{entry.student}: refused", [str(error)])
+        problem: object = download.damage(entry)
+        if not problem:
+            with taken(entry, wanted) as work:
+                problem = work.refused
+        if problem:
+            refused.append(entry.student)
+            lines += [f"{entry.student}: refused", f"    {problem}"]
+        else:
+            lines.append(f"{entry.student}: " + ", ".join(
+                stage + _with_written_work(stage, work)
+                for stage in work.stages))
+            lines += [f"    {text}" for text in work.findings + work.notes]
     return lines, refused
 
 
-def _with_written_work(stage: str, work: written_work.WrittenWork) -> str:
+def _with_written_work(stage: str, work: Work) -> str:
     names = ["answers"] if f"{stage}.md" in work.files else []
     names += [name.partition("/")[2] for name in work.files
               if name.startswith(f"{stage}/")]
     return f" (with {', '.join(names)})" if names else ""
-
-
-def _told(head: str, sentences: Sequence[str]) -> List[str]:
-    return [head, *(_INDENT + one for one in sentences)]

@@ -7,6 +7,7 @@ import pathlib
 import re
 from typing import Dict, List, Sequence, Tuple
 
+from basics import on_disk
 from basics.lab_names import name_of
 from basics.text import NOT_UTF8, SAVE_AS_UTF8
 from conclave.course import hours_spent
@@ -23,7 +24,7 @@ def is_blank(content: bytes, stage: str, kit: pathlib.Path) -> bool:
     """Whether a file has no line but the template's, and the hours spent."""
     template = kit / "labs" / stage / NAME
     return _lines(content) <= _lines(
-        template.read_bytes() if template.is_file() else b"")
+        template.read_bytes() if on_disk.is_file(template) else b"")
 
 
 def _lines(content: bytes) -> "set[str]":
@@ -35,8 +36,8 @@ def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
          kit: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
     """The answers to the labs that are graded, by lab directory, and notes.
     Call this before content.gather(), which moves directories."""
-    paths = sorted(path for path in folder.rglob("*")
-                   if _NAMES.fullmatch(path.name) and path.is_file())
+    paths = [path for path in on_disk.files_below(folder)
+             if _NAMES.fullmatch(path.name)]
     if not paths:
         return {}, []
     names = Kit(kit, stages)

@@ -32,7 +32,8 @@ MAX_MEMORY_BYTES = 4 << 30  # of addresses, while unpacking
 CHUNK = 1 << 16
 HEAD_BYTES = 512            # by which kinds are known
 LINK = "a link or a device"
-_TAR = ((0, b"\x1f\x8b"), (0, b"BZh"), (0, b"\xfd7zXZ\0"), (257, b"ustar"))
+_COMPRESSED = {b"\x1f\x8b": gzip, b"BZh": bz2, b"\xfd7zXZ\0": lzma}
+_TAR = b"ustar", 257        # and where it is
 _ZIP = (b"PK\x03\x04", b"PK\x05\x06", b"PK\x07\x08", b"PK00PK")
 _ENCRYPTED = 1              # of a zip member's flags
 # What cannot be read here, and what it is.
@@ -52,9 +53,7 @@ Member = Tuple[str, Optional[IO[bytes]]]
 class Broken(Trouble):
     """One sentence on an archive that cannot be unpacked."""
 
-    def __init__(self, sentence: str, cause: str = ""):
-        super().__init__(sentence)
-        self.cause = cause
+    detail = ""  # what its reader said
 
 
 def opened(path: pathlib.Path) -> IO[bytes]:
@@ -73,7 +72,7 @@ def opened(path: pathlib.Path) -> IO[bytes]:
 def is_archive(head: bytes, name: str) -> bool:
     """Whether a file that begins like that can be unpacked here."""
     return head.startswith(_ZIP) and not _DOCUMENT.match(name) or \
-        any(head.startswith(mark, at) for at, mark in _TAR)
+        head.startswith(tuple(_COMPRESSED)) or head.startswith(*_TAR)
 
 
 def is_closed(head: bytes) -> bool:
@@ -103,6 +102,10 @@ def members(file: IO[bytes], gauge: Gauge) -> Iterator[Member]:
         raise zipfile.BadZipFile("the end is missing; the upload may have "
                                  "been cut off")
     file.seek(0)
+    for mark, module in _COMPRESSED.items():
+        # A plain tar starts with any name, even "BZh".
+        if head.startswith(mark) and not head.startswith(*_TAR):
+            file = module.open(file)
     return _of_zip(file) if head.startswith(_ZIP) else _of_tar(file, gauge)
 
 
@@ -117,10 +120,11 @@ def reading(name: str) -> Iterator[None]:
     except Exception as error:  # every decompressor has its own exceptions
         if isinstance(error, OSError) and error.errno in _OUR_DISK:
             raise
-        cause = (str(error).split("\n")[0] or type(error).__name__)[:120]
-        raise Broken(f"{name} cannot be unpacked ({cause}); pack it again as "
-                     "a tar.gz or zip file, and check that it opens before "
-                     "you submit it", cause) from None
+        detail = (str(error).split("\n")[0] or type(error).__name__)[:120]
+        broken = Broken(f"{name} cannot be unpacked ({detail})", "pack it again as a tar.gz or "
+                        "zip file, and check that it opens before you submit it")
+        broken.detail = detail
+        raise broken from None
 
 
 @contextmanager
@@ -155,28 +159,13 @@ class _Gauged:
 
 
 def _of_tar(file: IO[bytes], gauge: Gauge) -> Iterator[Member]:
-    stream = _Gauged(_decompressed(file), gauge)
+    stream = _Gauged(file, gauge)
     with tarfile.open(fileobj=stream,  # type: ignore[arg-type]
                       mode="r|") as archive:
         for member in archive:
             if not member.isdir():
                 yield member.name, archive.extractfile(member) \
                     if member.isreg() else None
-
-
-def _decompressed(file: IO[bytes]) -> IO[bytes]:
-    """The tar inside, whatever it is compressed with."""
-    head = file.read(HEAD_BYTES)
-    file.seek(0)
-    if head.startswith(b"ustar", 257):  # It starts with any name, even "BZh".
-        return file
-    if head[:2] == b"\x1f\x8b":
-        return gzip.open(file)  # type: ignore[return-value]
-    if head[:3] == b"BZh":
-        return bz2.open(file)  # type: ignore[return-value]
-    if head[:6] == b"\xfd7zXZ\0":
-        return lzma.open(file)
-    return file
 
 
 def _of_zip(file: IO[bytes]) -> Iterator[Member]:

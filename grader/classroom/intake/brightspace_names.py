@@ -16,6 +16,7 @@ import pathlib
 import re
 from typing import NamedTuple, Optional, Tuple
 
+from basics import on_disk
 from conclave.common import times
 
 INDEX = "index.html"  # lists the submissions, and is none
@@ -53,7 +54,7 @@ def read(path: pathlib.Path) -> Optional[Reading]:
         assert isinstance(time, datetime.datetime)
         when = time.isoformat()
     except times.BadTime as error:
-        problem = str(error).partition(";")[0]
+        problem = error.args[0]
     return Reading(match["user"], name.strip(), tuple(others), when,
                    match["file"] or "", problem)
 
@@ -66,6 +67,6 @@ def _time_text(match: re.Match[str]) -> str:
 
 @functools.lru_cache(maxsize=None)
 def _hints(folder: pathlib.Path) -> times.Hints:
-    names = os.listdir(folder) if folder.is_dir() else ()
+    names = os.listdir(folder) if on_disk.is_dir(folder) else ()
     return times.hints_of(
         map(_time_text, filter(None, map(_NAME.fullmatch, names))))

@@ -19,6 +19,8 @@ import re
 import statistics
 from typing import Container, List, NamedTuple, Optional
 
+from basics import on_disk
+
 _IDS = re.compile(
     r"(?P<late>LATE_)?(?P<user>\d{1,40}|anon_[^_]+)"
     r"(?:_(?P<upload>\d{1,40})_(?P<file>.+)|_(?P<typed>text|link)\.html)")
@@ -80,7 +82,7 @@ def read(path: pathlib.Path, users: Container[str] = ()) -> Optional[Reading]:
 def _usual_upload(folder: pathlib.Path) -> int:
     """The median file id among the names with one reading; 0 if none."""
     ids = []
-    for name in os.listdir(folder) if folder.is_dir() else ():
+    for name in os.listdir(folder) if on_disk.is_dir(folder) else ():
         found = readings(name)
         if len(found) == 1 and found[0].upload:
             ids.append(found[0].upload)

@@ -18,6 +18,7 @@ import pathlib
 import re
 from typing import Any, Dict, List, NamedTuple, Sequence
 
+from basics import on_disk
 from conclave.common import times
 
 from ..common.sheet import Sheet
@@ -56,8 +57,8 @@ def students(folder: pathlib.Path) -> Dict[str, Student]:
     """By login; empty if this is no download from Classroom 50. Trouble."""
     path = folder / SCORES
     found: Dict[str, Student] = {}
-    rows = Sheet(path).rows if path.is_file() and path.stat().st_size else []
-    for row in (dict(zip(rows[0].values, one.values)) for one in rows[1:]):
+    has_rows = on_disk.is_file(path) and path.stat().st_size
+    for row in Sheet(path).records() if has_rows else ():
         if not {"username", "datetime", "submission_tag"} <= set(row):
             continue
         name = f"{row.get('first_name', '')} {row.get('last_name', '')}"
@@ -87,15 +88,21 @@ def _time_of(tag: str) -> str:
         return ""
 
 
+def group_in(name: str) -> str:
+    """"group-7" if a clone's name may be a group's, and otherwise ""."""
+    found = _GROUP.fullmatch(name.lower())
+    return found[1] if found else ""
+
+
 def group_name(clone: pathlib.Path) -> str:
     """"group-7" for a group's clone, and otherwise ""."""
-    found = _GROUP.fullmatch(clone.name.lower())
+    found = group_in(clone.name)
     listed = students(clone.parent)
     is_login = any(
         clone.name.lower().endswith(f"-{login}") and "group-" in login
         for login in listed)
-    return found[1] if found and not is_login and (
-        listed or (clone / _MARKER).exists()) else ""
+    return found if found and not is_login and (
+        listed or on_disk.exists(clone / _MARKER)) else ""
 
 
 def members(clone: pathlib.Path) -> List[str]:
@@ -123,7 +130,8 @@ def partners(clone: pathlib.Path, login: str) -> List[str]:
     return [
         who for who, one in listed.items()
         if last and one.pushes[:1] == last and who != login
-        and not clone.with_name(clone.name[:-len(login)] + who).exists()]
+        and not on_disk.exists(
+            clone.with_name(clone.name[:-len(login)] + who))]
 
 
 def facts(clone: pathlib.Path, pushes: Sequence[Push]) -> Dict[str, Any]:

@@ -14,11 +14,11 @@ import re
 import subprocess
 from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
-from basics import denied
+from basics import denied, on_disk
 
 from ..results import memo
 from .archives import Broken
-from .attempt import COMMIT, TAG, Attempt
+from ..results.attempt import COMMIT, TAG, Attempt
 
 MAX_COMMITS = 1000
 MAX_BRANCHES = 20
@@ -45,7 +45,7 @@ def _git(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
                  "GIT_ALLOW_PROTOCOL": "", "GIT_NO_LAZY_FETCH": "1"},
             capture_output=True, check=True, timeout=_LIMIT_S).stdout
     except (OSError, subprocess.SubprocessError) as error:
-        raise Broken(f"git {args[0]} failed in {clone.name}; clone it again"
+        raise Broken(f"git {args[0]} failed in {clone.name}", "clone it again"
                      ) from error
 
 
@@ -66,13 +66,13 @@ def remembering(path: pathlib.Path) -> Iterator[None]:
 def _state(clone: pathlib.Path) -> str:
     """Every ref, which determines all commits; "" if they are unknown."""
     top = clone / ".git"
-    if not os.path.isdir(top / "refs") or (top / "reftable").exists():
+    if not os.path.isdir(top / "refs") or on_disk.exists(top / "reftable"):
         return ""
     paths = [top / "HEAD", top / "packed-refs", top / "shallow",
              *sorted(top.glob("refs/**/*"))]
     return ascii([(path.relative_to(top).as_posix(), path.read_bytes())
                   for path in paths
-                  if path.is_file() and not path.is_symlink()])
+                  if on_disk.is_file(path) and not path.is_symlink()])
 
 
 def _ask(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
@@ -90,7 +90,7 @@ def _ask(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
 def commits(clone: pathlib.Path) -> Tuple[Attempt, ...]:
     """The history of the checked-out branch, newest first."""
     objects = clone / ".git/objects"
-    is_empty = (clone / ".git").is_dir() and not (
+    is_empty = on_disk.is_dir(clone / ".git") and not (
         denied.unreadable(objects) or any(objects.glob("*/*")))
     if is_empty:
         return ()
@@ -183,7 +183,7 @@ def files(clone: pathlib.Path, commit: str) -> Iterator[File]:
         elif size.isdigit():
             yield File(name, blob, int(size))
         else:
-            raise Broken(f"{clone.name} lacks some objects; clone it again")
+            raise Broken(f"{clone.name} lacks some objects", "clone it again")
 
 
 def contents(clone: pathlib.Path, wanted: List[File]) -> Iterator[bytes]:

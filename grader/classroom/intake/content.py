@@ -1,6 +1,6 @@
 """What an unpacked submission holds: where its stages are, and its hash.
 
-    top, notes = gather(folder, stages, labs, kit)
+    top, notes, untouched = gather(folder, stages, labs, kit)
 
 People hand in more than they are asked for, and in other folders. Each C file is
 looked at for itself (lab_of_file.py), and of several versions one is chosen or asked
@@ -14,8 +14,9 @@ import hashlib
 import os
 import pathlib
 import shutil
-from typing import Callable, Dict, List, Optional, Sequence, Tuple
+from typing import Callable, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
+from basics import on_disk
 from basics.lab_names import name_of
 from conclave.submissions.stage_files import (bare, is_source, newest_first,
                                               show)
@@ -31,13 +32,19 @@ AS_HANDED_OUT = "is unchanged from the starter code"
 Chosen = Dict[str, List[Piece]]  # stage -> its files
 
 
+class Gathered(NamedTuple):
+    top: pathlib.Path         # the directory that holds 1-rpc/, ...
+    notes: List[str]
+    untouched: Dict[str, str]  # the note about each graded lab with only starter code
+
+
 def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
-           kit: pathlib.Path) -> Tuple[pathlib.Path, List[str]]:
-    """The folder that holds 1-rpc/, ... Refused."""
+           kit: pathlib.Path) -> Gathered:
+    """Raises Refused."""
     kits = Kit(kit, stages)
     found = lab_of_file.find(folder, kits)
     if not found.pieces and not found.loose:
-        raise Refused(f"the submission has no C file{_what_else(folder)}; "
+        raise Refused(f"the submission has no C file{_what_else(folder)}",
                       f"submit the lab directories, such as {stages[0]}/, in "
                       "a tar.gz or zip file (`make submission` creates one)")
     asked = [one for one in stages if name_of(one) in labs]
@@ -47,17 +54,17 @@ def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
             if any(piece.stage == one for piece in found.pieces)]
     if not held:
         raise Refused("the submission has C files, but none in a lab "
-                      f"directory such as {stages[0]}/; submit the lab "
-                      "directories")
+                      f"directory such as {stages[0]}/", "submit the lab directories")
     if asked and not set(asked) & set(held):  # none asked for: all
         raise Refused(f"the submission has {' and '.join(held)}, but not the "
-                      "lab that is being graded; submit "
-                      f"{' and '.join(asked)}")
+                      "lab that is being graded", f"submit {' and '.join(asked)}")
     chosen, notes = _choose(found, held, asked, kits, folder)
-    notes += _untouched(chosen, asked, kits)
+    untouched = {stage: f"{stage}/ {AS_HANDED_OUT}" for stage, mine in chosen.items()
+                 if stage in asked and all(one.code in kits.given for one in mine)}
+    notes += untouched.values()
     told = _left_out(found, chosen, kits, folder)
     top, moved = _put_together(chosen, folder)
-    return top, moved + notes + told + _name_plainly(chosen, top)
+    return Gathered(top, moved + notes + told + _name_plainly(chosen, top), untouched)
 
 
 def _claim(found: Found, asked: Sequence[str], folder: pathlib.Path) -> None:
@@ -68,8 +75,8 @@ def _claim(found: Found, asked: Sequence[str], folder: pathlib.Path) -> None:
     places = sorted({one.folder for one in found.loose})
     if len(places) > 1:
         names = " and in ".join(shown(one, folder) for one in places[:3])
-        raise Refused(f"the submission has C files in {names}; put them in "
-                      f"one directory, {asked[0]}/")
+        raise Refused(f"the submission has C files in {names}",
+                      f"put them in one directory, {asked[0]}/")
     found.pieces += [Piece(one.path, asked[0], one.name, one.code)
                      for one in found.loose]
     found.loose.clear()
@@ -108,7 +115,7 @@ def _listed(found: Sequence[Piece], folder: pathlib.Path) -> str:
 
 def _what_else(folder: pathlib.Path) -> str:
     """What there is instead of C files: ", but work.rar, a RAR archive"."""
-    files = sorted(path for path in folder.rglob("*") if path.is_file())
+    files = on_disk.files_below(folder)
     if not files:
         return ", or any other file"
     with archives.opened(files[0]) as file:
@@ -116,16 +123,6 @@ def _what_else(folder: pathlib.Path) -> str:
                                   files[0].name)
     more = f" and {len(files) - 1} more" * (len(files) > 1)
     return f", only {printable(files[0].name)} ({kind}){more}"
-
-
-def untouched(stage: str) -> str:
-    return f"{stage}/ {AS_HANDED_OUT}"
-
-
-def _untouched(chosen: Chosen, asked: Sequence[str], kits: Kit) -> List[str]:
-    """Those of the labs that are graded in which nobody has worked."""
-    return [untouched(stage) for stage, mine in chosen.items()
-            if stage in asked and all(one.code in kits.given for one in mine)]
 
 
 def _left_out(found: Found, chosen: Chosen, kits: Kit, folder: pathlib.Path
@@ -169,10 +166,10 @@ def _edited(found: Found, kits: Kit) -> List[pathlib.Path]:
     """C files in copies of the kit that are not as they came."""
     edited = []
     for copy in found.copies:
-        for path in sorted(copy.rglob("*")):
-            if is_source(path.name) and path.is_file():
+        for path in on_disk.files_below(copy):
+            if is_source(path.name):
                 own = kits.root / path.relative_to(copy.parent)
-                if not own.is_file() or bare(own.read_bytes()) != \
+                if not on_disk.is_file(own) or bare(own.read_bytes()) != \
                         bare(path.read_bytes()):
                     edited.append(path)
     return edited
@@ -190,7 +187,7 @@ def _put_together(chosen: Chosen, folder: pathlib.Path
         assert here is not None
         return here, []
     top = folder / "labs"
-    while top.exists():
+    while on_disk.exists(top):
         top = top.with_name(f"{top.name}-")
     top.mkdir()
     notes = []
@@ -221,7 +218,7 @@ def _name_plainly(chosen: Chosen, top: pathlib.Path) -> List[str]:
     for stage, mine in chosen.items():
         for one in mine:
             new = top / stage / one.name
-            if one.path.name != one.name and not new.exists():
+            if one.path.name != one.name and not on_disk.exists(new):
                 os.replace(new.with_name(one.path.name), new)
                 notes.append(f"{stage}/{show(one.path.name)} was renamed to "
                              f"{one.name}")
@@ -246,11 +243,8 @@ def content_hash(top: pathlib.Path, counts: Callable[[str], bool] =
     """Of the names and contents of files below a folder, however it came here;
     of those alone whose names count."""
     digest = hashlib.sha256()
-    names: List[str] = []
-    for where, _, files in os.walk(top):
-        names += [(pathlib.Path(where) / name).relative_to(top).as_posix()
-                  for name in files if counts(name)]
-    for name in sorted(names):
+    for name in sorted(path.relative_to(top).as_posix()
+                       for path in on_disk.files_below(top) if counts(path.name)):
         content = (top / name).read_bytes()
         digest.update(f"{len(name.encode())} {len(content)}\n".encode())
         digest.update(name.encode() + content)

@@ -14,10 +14,11 @@ import pathlib
 import shutil
 import time
 import zipfile
-from typing import Dict, List
+from typing import Callable, Container, Dict, List, Optional, Tuple
 
-from basics import denied, privacy
+from basics import denied, on_disk, privacy
 
+from ..common.notice import Notice
 from ..common.trouble import Trouble
 from ..results import store
 from . import archives, entries
@@ -29,13 +30,30 @@ MAX_BYTES, MAX_MEMBERS = 8 << 30, 1_000_000  # of a download, unpacked
 _DAMAGED = ".damaged.json"  # in the extracted directory: member -> error
 
 
+def find(path: pathlib.Path, into: pathlib.Path, known_ids: Container[str] = ()
+         ) -> Tuple[List[entries.Entry], List[Notice]]:
+    """Who has submitted, and what was ignored. Trouble if no one has."""
+    found, ignored = entries.find(opened(path, into), known_ids)
+    if not found:
+        raise Trouble(f"{path} has no submissions; it needs one directory or "
+                      "archive per student", *ignored)
+    return found, ignored
+
+
+def check_outside(out: Optional[pathlib.Path], path: Optional[pathlib.Path]
+                  ) -> None:
+    if out and path and out.resolve().is_relative_to(path.resolve()):
+        raise Trouble(f"{out} is inside the submissions directory; choose "
+                      "another --out")
+
+
 def opened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
     """The directory with the submissions; a zip goes below into. Trouble."""
     if reason := denied.unreadable(path):
         raise Trouble(reason)
-    if path.is_file():
+    if on_disk.is_file(path):
         path = _extracted(path, into)
-    if not path.is_dir():
+    if not on_disk.is_dir(path):
         raise Trouble(f"{path} does not exist; name a platform's download, or "
                       "a directory with one directory or archive per student")
     inside = [one for one in path.iterdir()
@@ -49,13 +67,13 @@ def opened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
 def _flattened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
     """A copy of an unpacked download in which PrairieLearn's question ids make
     no directories, or the download itself if they make none."""
-    if not any(by_address(inner) and inner.is_dir()
+    if not any(by_address(inner) and on_disk.is_dir(inner)
                for inner in path.glob("*@*")):
         return path
     names: List[str] = []
     digest = hashlib.sha256()
     for file in sorted(path.rglob("*")):
-        if file.is_file() and not file.is_symlink():
+        if on_disk.is_file(file) and not file.is_symlink():
             names.append(file.relative_to(path).as_posix())
             status = file.stat()
             digest.update(ascii(
@@ -63,15 +81,24 @@ def _flattened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
     flat = _flat_names(names)
     if not flat:
         return path
-    done = into / digest.hexdigest()[:16]
-    with store.locked(into, "extract"):
-        if not done.is_dir():
+
+    def fill(top: pathlib.Path) -> None:
+        for name in names:
+            copy = top / flat.get(name, name)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(path / name, copy)
+
+    return _made_once(into / digest.hexdigest()[:16], fill)
+
+
+def _made_once(done: pathlib.Path, fill: Callable[[pathlib.Path], None]
+               ) -> pathlib.Path:
+    with store.locked(done.parent, "extract"):
+        if not on_disk.is_dir(done):
             partial = done.with_suffix(".partial")
             shutil.rmtree(partial, ignore_errors=True)
-            for name in names:
-                copy = partial / flat.get(name, name)
-                copy.parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy2(path / name, copy)
+            partial.mkdir()
+            fill(partial)
             privacy.grant(partial, done)
             os.replace(partial, done)
     return done
@@ -79,10 +106,10 @@ def _flattened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
 
 def remove_others(into: pathlib.Path, used: pathlib.Path) -> None:
     """Deletes older extractions. No other run may be in progress."""
-    for path in into.iterdir() if into.is_dir() else ():
+    for path in on_disk.children(into):
         if path not in (used, *used.parents) and \
                 not path.name.startswith(".lock"):
-            if path.is_dir():
+            if on_disk.is_dir(path):
                 shutil.rmtree(path, ignore_errors=True)
             else:
                 path.unlink()
@@ -105,27 +132,20 @@ def _extracted(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
     with open(path, "rb") as file:
         for chunk in iter(lambda: file.read(1 << 20), b""):
             digest.update(chunk)
-    done = into / digest.hexdigest()[:16]
     try:
         archive = zipfile.ZipFile(path)
     except Exception as error:  # zipfile raises a dozen kinds
         raise Trouble(f"{path} is neither a directory nor a readable zip file "
                       f"({error}); download it again, or unpack it and name "
                       "the directory") from None
-    with archive, store.locked(into, "extract"):
+    with archive:
         sizes = [min(one.file_size, _most(one)) for one in archive.infolist()]
         if sum(sizes) > MAX_BYTES or len(sizes) > MAX_MEMBERS:
             raise Trouble(f"{path} holds more than {MAX_BYTES >> 30} GiB or "
                           f"{MAX_MEMBERS:,} files; unpack it yourself, and "
                           "name the directory")
-        if not done.is_dir():
-            partial = done.with_suffix(".partial")
-            shutil.rmtree(partial, ignore_errors=True)
-            partial.mkdir()
-            _extract(archive, partial)
-            privacy.grant(partial, done)
-            os.replace(partial, done)
-    return done
+        return _made_once(into / digest.hexdigest()[:16],
+                          lambda top: _extract(archive, top))
 
 
 def _extract(archive: zipfile.ZipFile, top: pathlib.Path) -> None:
@@ -143,7 +163,7 @@ def _extract(archive: zipfile.ZipFile, top: pathlib.Path) -> None:
             with archives.reading(parts[-1]):
                 _write(archive, member, path)
         except archives.Broken as error:
-            damaged["/".join(parts)] = error.cause
+            damaged["/".join(parts)] = error.detail
     (top / _DAMAGED).write_text(json.dumps(damaged), encoding="utf-8")
 
 

@@ -17,14 +17,16 @@ import shutil
 import stat
 from typing import IO, List, Optional, Sequence, Set
 
-from basics import denied
+from basics import denied, on_disk
 from conclave.submissions.stage_files import decoded, is_source
 
 from ..common.trouble import Trouble
+from ..results.attempt import COMMIT, TAG
+from ..results.records import Note
 from . import archives, clones
 from .archives import LINK, Broken
-from .attempt import COMMIT, FILES, TAG
-from .entries import ENDS, Entry, is_stream, own_name, portable
+from .entries import ENDS, Entry, is_stream, portable
+from .platforms import own_name
 
 MAX_ARCHIVE_BYTES = 64 << 20   # as it was handed in
 MAX_BYTES = 64 << 20           # of all files kept
@@ -48,34 +50,33 @@ class Refused(Trouble):
     """The whole submission cannot be taken; one sentence."""
 
 
-class _Into:
+class Unpacked:
     """The folder that is filled, and what was left out on the way."""
 
     def __init__(self, folder: pathlib.Path):
         self.folder = folder
-        self.findings: List[str] = []
-        self.broken: List[str] = []  # archives that gave nothing
+        self.findings: List[Note] = []
+        self.broken: List[Broken] = []  # archives that gave nothing
         self.truncated: Set[pathlib.Path] = set()  # Only their first bytes were kept.
         self._files = self._bytes = self._members = self._read = 0
 
-    def tell(self, sentence: str) -> None:
+    def tell(self, sentence: str, costs_points: bool = False) -> None:
         if len(self.findings) < MAX_TOLD:
-            self.findings.append(sentence)
+            self.findings.append(Note("upload", sentence, costs_points))
 
     def look_at(self) -> None:
         """Counts everything, so that an archive of empty names ends too."""
         self._members += 1
         if self._members > MAX_MEMBERS:
             raise Refused(f"the submission has more than {MAX_MEMBERS} "
-                          "entries; submit only the lab directories")
+                          "entries", "submit only the lab directories")
 
     def gauge(self, count: int) -> None:
         """Counts what is decompressed."""
         self._read += count
         if self._read > MAX_READ_BYTES:
             raise Refused("the submission unpacks to more than "
-                          f"{MAX_READ_BYTES >> 30} GiB; submit only source "
-                          "files")
+                          f"{MAX_READ_BYTES >> 30} GiB", "submit only source files")
 
     def place(self, name: str) -> List[str]:
         """The parts of a file's path; [] if it is left out, and told so. Names
@@ -104,12 +105,12 @@ class _Into:
         files."""
         self._files += 1
         if self._files > MAX_FILES:
-            raise Refused(f"the submission has more than {MAX_FILES} files; "
+            raise Refused(f"the submission has more than {MAX_FILES} files",
                           "submit only the lab directories")
         path = self.folder.joinpath(*parts)
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
-            if path.exists():
+            if on_disk.exists(path):
                 path.unlink()  # named twice: the last one counts
             file = open(path, "xb")
         except OSError:
@@ -136,7 +137,7 @@ class _Into:
                 long = (f"{ascii('/'.join(parts))} is larger than "
                         f"{MAX_FILE_BYTES >> 20} MiB")
                 if is_source(parts[-1]):
-                    raise Refused(f"{long}; submit only source files")
+                    raise Refused(long, "submit only source files")
                 self.tell(f"{long} and is not a C file, so it was ignored")
                 self._bytes -= size
                 self.gauge(size)
@@ -147,8 +148,7 @@ class _Into:
                 break
             if self._bytes > MAX_BYTES:
                 raise Refused("the submission is larger than "
-                              f"{MAX_BYTES >> 20} MiB; submit only source "
-                              "files")
+                              f"{MAX_BYTES >> 20} MiB", "submit only source files")
             file.write(chunk)
         return head
 
@@ -157,28 +157,27 @@ class _Into:
         """Puts an archive's files where it lay, into a folder of its name."""
         shown = ascii("/".join(parts))
         if depth > MAX_NESTED:
-            self.give_up(f"{shown} is nested in more than {MAX_NESTED} "
-                         "archives; submit the lab directories in one "
-                         "archive")
+            self.give_up(Broken(f"{shown} is nested in more than {MAX_NESTED} archives",
+                                "submit the lab directories in one archive"))
             return
         name = parts[-1]
         end = next((one for one in ENDS if name.lower().endswith(one)), "")
         folder = [*parts[:-1], name[:-len(end)] if end else name]
-        if self.folder.joinpath(*folder).exists():
+        if on_disk.exists(self.folder.joinpath(*folder)):
             folder[-1] = f"{name} unpacked"
         try:
             with archives.opened(path) as file:
                 self.take(file, name, folder, depth)
         except Broken as error:  # nothing of it, rather than its first half
             shutil.rmtree(self.folder.joinpath(*folder), ignore_errors=True)
-            self.give_up(str(error))
+            self.give_up(error)
             return
         path.unlink()
 
-    def give_up(self, sentence: str) -> None:
+    def give_up(self, error: Broken) -> None:
         """An archive is left out."""
-        self.broken.append(sentence)
-        self.tell(f"{sentence}; it was ignored")
+        self.broken.append(error)
+        self.tell(f"{error}; it was ignored", costs_points=True)
 
     def take(self, file: IO[bytes], name: str, folder: Sequence[str],
              depth: int = 0) -> None:
@@ -198,38 +197,35 @@ class _Into:
 def unpack(entry: Entry, folder: pathlib.Path) -> List[str]:
     """Fills a new folder; returns a sentence for each thing left out.
     Refused."""
-    return _unpacked(entry, folder).findings
+    return [note.text for note in unpacked(entry, folder).findings]
 
 
-def _unpacked(entry: Entry, folder: pathlib.Path) -> _Into:
+def unpacked(entry: Entry, folder: pathlib.Path) -> Unpacked:
     folder.mkdir(parents=True)
-    into = _Into(folder)
-    attempt = entry.attempt
-    paths = entry.paths
-    if attempt and attempt.kind == FILES:
-        paths = tuple(paths[0].with_name(name) for name in attempt.id.split("/"))
+    into = Unpacked(folder)
+    attempt, paths = entry.attempt, entry.paths_of(entry.attempt)
     for path in paths:
         try:
             if attempt and attempt.kind in (COMMIT, TAG) and attempt.id:
                 _copy_commit(path, attempt.id, into)
-            elif path.is_dir():
+            elif on_disk.is_dir(path):
                 _copy_folder(path, into, len(paths) > 1)
             else:
                 _take_file(path, own_name(path, entry.id), into, len(paths) > 1)
         except Broken as error:
             if len(paths) == 1:
-                raise Refused(str(error)) from None
-            into.give_up(str(error))
-    if into.broken and not any(map(is_source, _names(folder))):
-        raise Refused(into.broken[0])
+                raise Refused(*error.args) from None
+            into.give_up(error)
+    if into.broken and not any(is_source(path.name) for path in on_disk.files_below(folder)):
+        raise Refused(*into.broken[0].args)
     return into
 
 
-def fingerprint(entry: Entry) -> str:
+def fingerprint(paths: Sequence[pathlib.Path]) -> str:
     """A digest of the submitted bytes, equal on every machine."""
     digest = hashlib.sha256()
-    for top in entry.paths:
-        files = [top] * top.is_file()
+    for top in paths:
+        files = [top] * on_disk.is_file(top)
         for where, folders, names in os.walk(top):
             folders[:] = sorted(set(folders) - set(_DROPPED))
             files += [pathlib.Path(where, name) for name in sorted(names)]
@@ -261,11 +257,7 @@ def unreadable(entry: Entry) -> str:
     return ""
 
 
-def _names(folder: pathlib.Path) -> List[str]:
-    return [name for _, _, names in os.walk(folder) for name in names]
-
-
-def _copy_commit(clone: pathlib.Path, commit: str, into: _Into) -> None:
+def _copy_commit(clone: pathlib.Path, commit: str, into: Unpacked) -> None:
     wanted = []
     for one in clones.files(clone, commit):
         into.look_at()
@@ -280,9 +272,9 @@ def _copy_commit(clone: pathlib.Path, commit: str, into: _Into) -> None:
         into.put(into.place(one.name), io.BytesIO(content))
 
 
-def _copy_folder(top: pathlib.Path, into: _Into, apart: bool) -> None:
+def _copy_folder(top: pathlib.Path, into: Unpacked, apart: bool) -> None:
     for where, folders, names in os.walk(top, onerror=lambda error: into.give_up(
-            denied.unreadable(error.filename) or str(error))):
+            Broken(denied.unreadable(error.filename) or error))):
         here = pathlib.Path(where)
         folders[:] = sorted(set(folders) - set(_DROPPED))
         for name in sorted(names) + [one for one in folders
@@ -300,12 +292,11 @@ def _copy_folder(top: pathlib.Path, into: _Into, apart: bool) -> None:
                 into.put([top.name] * apart + parts, source)
 
 
-def _take_file(path: pathlib.Path, name: str, into: _Into, apart: bool) -> None:
+def _take_file(path: pathlib.Path, name: str, into: Unpacked, apart: bool) -> None:
     """One file: an archive, or something without anything around it."""
     if path.stat().st_size > MAX_ARCHIVE_BYTES:
         raise Refused(f"{ascii(path.name)} is larger than "
-                      f"{MAX_ARCHIVE_BYTES >> 20} MiB; submit only source "
-                      "files")
+                      f"{MAX_ARCHIVE_BYTES >> 20} MiB", "submit only source files")
     with archives.opened(path) as file:
         head = file.read(archives.HEAD_BYTES)
         file.seek(0)

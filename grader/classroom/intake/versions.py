@@ -59,7 +59,7 @@ def _best(stage: str, found: Sequence[Piece], kits: Kit, folder: pathlib.Path
         names = " and in ".join(sorted(shown(one.folder, folder)
                                        for one in places.values())[:3])
         raise Refused(f"the submission has {name} in {names}, and they "
-                      "differ; submit only one of them")
+                      "differ", "submit only one of them")
     return left
 
 

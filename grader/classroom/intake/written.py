@@ -10,7 +10,7 @@ import os
 import pathlib
 import shutil
 import tempfile
-from typing import Dict, List, Sequence, Tuple
+from typing import Dict, List, Sequence
 
 from basics.lab_names import name_of
 from conclave.submissions import hunts
@@ -22,7 +22,7 @@ _LAB = name_of(hunts.FOLDER)
 
 
 def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
-           kit: pathlib.Path) -> Tuple[pathlib.Path, List[str]]:
+           kit: pathlib.Path) -> content.Gathered:
     """As content.gather; the tests are in 12-hunt/ there. Refused."""
     if _LAB not in labs:
         return content.gather(folder, stages, labs, kit)
@@ -33,23 +33,23 @@ def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
     rest = [one for one in labs if one != _LAB]
     if not found and not rest:
         raise Refused("the submission has none of "
-                      f"{', '.join(sorted(parts))} (.py); submit the "
-                      f"directory {hunts.FOLDER}/")
+                      f"{', '.join(sorted(parts))} (.py)",
+                      f"submit the directory {hunts.FOLDER}/")
     try:
-        top, notes = content.gather(folder, stages, rest or labs, kit)
+        gathered = content.gather(folder, stages, rest or labs, kit)
     except Refused:
         if not found:
             raise
         top = pathlib.Path(tempfile.mkdtemp(dir=folder, prefix="written-"))
         shutil.copymode(folder, top)
-        notes = []
-    into = top / hunts.FOLDER
+        gathered = content.Gathered(top, [], {})
+    into = gathered.top / hunts.FOLDER
     if found:
         shutil.rmtree(into, ignore_errors=True)
         into.mkdir()
     for name, text in found.items():
         (into / name).write_bytes(text)
-    return top, notes
+    return gathered
 
 
 def _folders(folder: pathlib.Path) -> List[pathlib.Path]:

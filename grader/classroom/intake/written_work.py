@@ -1,4 +1,4 @@
-"""Takes from an unpacked upload what people read: answers and documents.
+"""Takes from an upload its labs, and what people read: answers and documents.
 
     1-rpc.md           answers.md, unless it is blank
     1-rpc.hours        what the student wrote about the hours spent
@@ -8,22 +8,31 @@
 
 from __future__ import annotations
 
+import contextlib
+import hashlib
 import pathlib
-from typing import Container, Dict, List, Mapping, NamedTuple, Sequence
+import tempfile
+from dataclasses import dataclass, field
+from typing import (Container, Dict, Iterator, List, Mapping, NamedTuple,
+                    Optional, Sequence)
 
+from basics import on_disk
 from basics.atomic import replace_files
 from basics.lab_names import name_of
 from conclave.course import documents, hours_spent
+from conclave.submissions import findings
 
-from . import answers
+from ..results.records import UNTOUCHED, Note
+from . import answers, content, written
 from .entries import Entry, printable
 from .lab_of_file import Kit, is_backup
-from .unpack import _unpacked
+from .unpack import Refused, unpacked
 
 HOURS = ".hours"
 # A browser runs nothing in these. Any other document gets the ending .txt.
 _INERT = (".md", ".txt", ".pdf", ".png", ".jpg", ".jpeg", ".gif", ".docx",
           ".odt", ".pptx", ".odp", ".xlsx", ".ods", ".doc", ".rtf")
+Documents = Mapping[str, Sequence[str]]  # the patterns, by lab
 
 
 class Wanted(NamedTuple):
@@ -32,57 +41,90 @@ class Wanted(NamedTuple):
     stages: Sequence[str]  # the directories of all labs
     labs: Sequence[str]
     kit: pathlib.Path
-    documents: Mapping[str, Sequence[str]] = {}  # the patterns, by lab
+    documents: Documents = {}
 
 
-class WrittenWork(NamedTuple):
-    files: Dict[str, bytes]  # by the names above
-    notes: List[str]
-    findings: List[str]      # of unpacking
-    unasked: List[str]       # the files that never make an upload late
-    broken: Sequence[str] = ()  # how the findings about damaged archives start
+@dataclass
+class Work:
+    """What an upload has. Its written work is kept even if it is refused."""
 
-    def graded_texts(self) -> Dict[str, bytes]:
-        """What decides whether two uploads have the same written work."""
+    files: Dict[str, bytes] = field(default_factory=dict)  # by the names above
+    unasked: List[str] = field(default_factory=list)  # They make nothing late.
+    findings: List[str] = field(default_factory=list)  # of unpacking
+    notes: List[str] = field(default_factory=list)
+    file_notes: List[Note] = field(default_factory=list)  # of both lists
+    refused: Optional[Refused] = None
+    top: Optional[pathlib.Path] = None  # has the labs, unless it is refused
+    stages: Sequence[str] = ()          # their directories
+    has_code: bool = False              # other than starter code, to grade
+
+    def digest(self) -> str:
+        """Equal for the same code and written work, however it was packed."""
+        assert self.top
         texts = {}
-        for name, content in self.files.items():
-            if name in self.unasked:
-                continue
-            if "/" in name:
-                texts[name] = content
-            elif not name.endswith(HOURS):
+        for name, data in self.files.items():
+            if "/" in name and name not in self.unasked:
+                texts[name] = data
+            elif "/" not in name and not name.endswith(HOURS):
                 text, _ = hours_spent.split(
-                    content.decode("utf-8", "surrogateescape"))
+                    data.decode("utf-8", "surrogateescape"))
                 texts[name.removesuffix(".md")] = text.encode(
                     "utf-8", "surrogateescape")
-        return texts
+        code = content.content_hash(self.top, findings.is_read)
+        return hashlib.sha256(
+            repr((code, sorted(texts.items()))).encode()).hexdigest()
 
     def save(self, directory: pathlib.Path) -> None:
-        for name, content in self.files.items():
-            replace_files({directory / name: content})
+        for name, data in self.files.items():
+            replace_files({directory / name: data})
 
 
-def unpack(entry: Entry, folder: pathlib.Path, wanted: Wanted) -> WrittenWork:
-    """Fills a new directory, as unpack.unpack() does. Raises Refused."""
-    unpacked = _unpacked(entry, folder)
-    texts, notes = answers.find(folder, wanted.stages, wanted.labs, wanted.kit)
-    work = WrittenWork({}, notes, unpacked.findings, [], unpacked.broken)
+def take(entry: Entry, folder: pathlib.Path, wanted: Wanted) -> Work:
+    """Fills a new directory."""
+    work = Work()
+    try:
+        files = unpacked(entry, folder)
+        work.findings = [note.text for note in files.findings]
+        _add_answers(work, folder, wanted)
+        _add_documents(work, folder, wanted, files.truncated)
+        top, notes, untouched = written.gather(folder, wanted.stages,
+                                               wanted.labs, wanted.kit)
+    except Refused as error:
+        work.refused, work.notes = error, []
+        return work
+    work.top, work.notes = top, notes + work.notes
+    work.file_notes = files.findings + [Note(UNTOUCHED, text, True)
+                                        for text in untouched.values()]
+    work.stages = [stage for stage in wanted.stages
+                   if on_disk.is_dir(top / stage)]
+    work.has_code = any(name_of(stage) in wanted.labs
+                        and stage not in untouched for stage in work.stages)
+    return work
+
+
+@contextlib.contextmanager
+def taken(entry: Entry, wanted: Wanted) -> Iterator[Work]:
+    """take() into a temporary directory."""
+    with tempfile.TemporaryDirectory(prefix="cv-class-") as name:
+        yield take(entry, pathlib.Path(name, "submission"), wanted)
+
+
+def _add_answers(work: Work, folder: pathlib.Path, wanted: Wanted) -> None:
+    texts, work.notes = answers.find(folder, wanted.stages, wanted.labs,
+                                     wanted.kit)
     for stage, text in texts.items():
         if not answers.is_blank(text, stage, wanted.kit):
             work.files[f"{stage}.md"] = text
         _, hours = hours_spent.split(text.decode("utf-8", "replace"))
         if hours:
             work.files[stage + HOURS] = hours.encode()
-    _add_documents(work, folder, wanted, unpacked.truncated)
-    return work
 
 
-def _add_documents(work: WrittenWork, folder: pathlib.Path, wanted: Wanted,
+def _add_documents(work: Work, folder: pathlib.Path, wanted: Wanted,
                    truncated: Container[pathlib.Path]) -> None:
     kit = Kit(wanted.kit, wanted.stages)
     asked = [stage for stage in wanted.stages if name_of(stage) in wanted.labs]
-    paths = [path.relative_to(folder) for path in folder.rglob("*")
-             if path.is_file()]
+    paths = [path.relative_to(folder) for path in on_disk.files_below(folder)]
     has_code = any(path.suffix == ".c" for path in paths)
     counts = dict.fromkeys(asked, 0)
     for path in sorted(paths, key=lambda path: (
@@ -109,12 +151,12 @@ def _add_documents(work: WrittenWork, folder: pathlib.Path, wanted: Wanted,
         name = f"{stage}/{printable(name)}"
         if not name.lower().endswith(_INERT):
             name += ".txt"
-        content = (folder / path).read_bytes()
+        data = (folder / path).read_bytes()
         if name not in work.files:
             counts[stage] += 1
             if counts[stage] <= documents.MAX_COUNT:
-                work.files[name] = content
-        elif work.files[name] != content:
+                work.files[name] = data
+        elif work.files[name] != data:
             work.notes.append(f"{printable(path.as_posix())} was ignored: "
                               "another document has its name")
     work.notes.extend(
@@ -125,5 +167,5 @@ def _add_documents(work: WrittenWork, folder: pathlib.Path, wanted: Wanted,
 
 def _is_of_kit(path: pathlib.Path, kit: pathlib.Path) -> bool:
     """A student may upload the whole workspace, with its manual."""
-    return any(kit.joinpath(*path.parts[start:]).is_file()
+    return any(on_disk.is_file(kit.joinpath(*path.parts[start:]))
                for start in range(len(path.parts) - 1))

@@ -18,6 +18,7 @@ from conclave.puzzles.catalog import Puzzle
 from conclave.puzzles.mutants import Mutant
 
 from ..grading.grading import ROOT
+from .sheets import ANSWER, EVENTS
 
 CONTEXT_LINES = 12  # of code before the change, and after it
 MAX_PER_FUNCTION = 2
@@ -130,7 +131,7 @@ class Author:
                 "purpose (1 point)": [failure.title],
                 "rule": [with_names(failure.rule)],
                 "expected": [failure.expected],
-                "answer": [f"With the change: {failure.observed}"],
+                ANSWER: [f"With the change: {failure.observed}"],
                 "test": [f"{failure.name}, which the unchanged code passes"]},
             key.rule, mutant.end)
 
@@ -141,7 +142,7 @@ class Author:
             mutant.file, mutant.function, mutant.line, mutant.new,
             self._excerpt(mutant), "", {
                 "purpose (1 point)": [witness.harm],
-                "answer (2 points)": witness.hints,
+                EVENTS: witness.hints,
                 "example": [f"{number}. {one}"
                             for number, one in enumerate(events, 1)]},
             witness.failures[0], mutant.end,

@@ -32,6 +32,7 @@ _STYLE = pathlib.Path(__file__).with_name("sheets.css")
 _MADE = ".made.json"  # student -> the digest of the submission on the sheet
 _MAX_CHARACTERS = 600  # of one line
 POINTS = 1 + 3 * (1 + 2)  # as the key's rubric gives them
+ANSWER, EVENTS = "answer", "answer (2 points)"  # headings in a key
 _KINDS = {
     "questions": ("Interview", "Each question shows your own code, without "
                   "its comments, and changes one line from "
@@ -213,7 +214,8 @@ def _code(question: Question, context: int, hidden: Sequence[Question] = ()
 
 
 def _answer(answer: Dict[str, List[str]]) -> str:
-    rows = [f"<tr><th>{heading}</th><td class=\"{heading.split()[0]}\">"
+    rows = [f"<tr><th>{heading}</th><td"
+            + (' class="answer">' if heading in (ANSWER, EVENTS) else ">")
             + "<br>".join(map(_e, lines)) + "</td></tr>"
             for heading, lines in answer.items() if any(lines)]
     return f"<table>{''.join(rows)}</table>"

@@ -7,11 +7,13 @@ value to return: that is what an overwritten file or an old command looks like.
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Dict, Sequence, Set
 
+from ..results.records import Points
 from ..results.sources import LATE, MANUAL, OVERRIDES, ROSTER, Requests
 from . import rows
-from .rows import Points, Row
+from .rows import Row
 
 # The kinds of input file that can change a column. Only grading changes the
 # tests and the options.
@@ -70,7 +72,8 @@ def _is_requested(name: str, causes: Sequence[str], history: Sequence[Row],
     if kinds & requests.withdrawn:
         return True
     has_vanished = not new or name in ("points", "decisions") and \
-        bool(rows.subjects(before, name) - rows.subjects(after, name))
+        bool(Counter(item.subject for item in before[name])
+             - Counter(item.subject for item in after[name]))
     if has_vanished or any(rows.value(row, name) == new
                            for row in history if name in row):
         return False

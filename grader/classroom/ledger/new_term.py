@@ -25,15 +25,15 @@ def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
     """Raises Trouble if most of the work is new, and either the deadline or
     the class is not that of the accepted grades."""
     results = inputs.results
-    accepted = book.accepted_rows(results)
+    accepted = book.accepted_rows(results) or []
     signs = [*_other_deadline(accepted, inputs, labs),
-             *_other_class(accepted, entries, inputs)] if accepted else []
+             *_other_class(accepted, entries)] if accepted else []
     if not signs:
         return
     known = 0
     for entry in entries:
-        old = store.read_meta(results / store.STUDENTS / entry.student)
-        known += bool(old and old.upload.digest == fingerprint(entry))
+        old = store.meta_of(results, entry.student)
+        known += bool(old and old.upload.digest == fingerprint(entry.paths))
     if 2 * known <= len(entries):
         raise Trouble(
             f"{results} has accepted grades that seem to be from another "
@@ -62,13 +62,10 @@ def _other_deadline(accepted: Sequence[Row], inputs: Inputs,
                f"{new:%Y-%m-%d}")
 
 
-def _other_class(accepted: Sequence[Row], entries: Sequence[Entry],
-                 inputs: Inputs) -> Iterator[str]:
+def _other_class(accepted: Sequence[Row], entries: Sequence[Entry]
+                 ) -> Iterator[str]:
     """A few latecomers may have a download of their own."""
-    directory = identity.Directory([
-        store.Graded.of(row["student"], inputs.results, {
-            "name": row["name"], "ids": row["ids"].split(rows.SEPARATOR)})
-        for row in accepted])
+    directory = identity.Directory(list(map(rows.as_student, accepted)))
 
     def student_of(entry: Entry) -> Optional[str]:
         for name in filter(None, (entry.student, entry.id)):

@@ -1,8 +1,8 @@
 """A ledger row: one student's grade and the facts that it follows from.
 
-A row is stored as text, in a format that released kits share. Compare its
-columns through value(), points(), moment() and subjects(), never as text. The
-cause of a change is the columns that differ. A stored row may lack columns.
+Its columns hold Points, lists or plain text. stored() makes text of them all,
+and results/earlier_wording.py reads that. The cause of a change is the columns
+that differ. A stored row may lack columns.
 """
 
 from __future__ import annotations
@@ -10,9 +10,8 @@ from __future__ import annotations
 import collections
 import datetime
 import pathlib
-import re
-from typing import (Any, Counter, Dict, Iterable, List, Mapping, NamedTuple,
-                    Optional, Sequence, Tuple)
+from typing import (Any, Dict, Iterable, List, Mapping, Optional,
+                    Sequence, Tuple)
 
 from conclave.common import times
 
@@ -21,28 +20,28 @@ from ..marks import lateness
 from ..marks.overrides import EVERYBODY, HELD, SAFETY, WAIVED, Override
 from ..reports.standing import Class
 from ..results import store
+from ..results.records import SEPARATOR, Item, Person, Points
 from ..results.store import Graded
 from ..roster import across_labs, identity
 
-Row = Dict[str, str]
+Row = Dict[str, Any]
 # A difference in one of these columns is a change, even with an equal grade.
 FACTS = ("work", "partner", "tests", "points", "lateness", "decisions",
          "gradebook")
 CONTEXT = ("options", "submitted", "deadline")  # These only explain a change.
+_LISTS = ("ids", "calculation", "points", "decisions")
 COLUMNS = ("student", "name", "ids", "grade", *FACTS, *CONTEXT, "posted")
 PENDING, EXCUSED, DROPPED, REMOVED = "pending", "excused", "dropped", "removed"
-SEPARATOR = " | "  # between the entries of a column, each "what: value"
 
 
-class Points(NamedTuple):
-    score: float = 0.0
-    maximum: float = 0.0
+def stored(row: Row) -> Dict[str, str]:
+    return {name: SEPARATOR.join(map(str, value)) if isinstance(value, list)
+            else str(value) for name, value in row.items()}
 
 
-def points(row: Row, name: str = "grade") -> Optional[Points]:
-    """None if the column has no points, as for a pending student."""
-    found = re.fullmatch(r"(\d+\.?\d*) of (\d+\.?\d*)", row[name])
-    return Points(float(found[1]), float(found[2])) if found else None
+def points(row: Row) -> Optional[Points]:
+    """None if the grade has no points, as for a pending student."""
+    return row["grade"] if isinstance(row["grade"], Points) else None
 
 
 def moment(row: Row, name: str) -> Optional[datetime.datetime]:
@@ -55,19 +54,11 @@ def moment(row: Row, name: str) -> Optional[datetime.datetime]:
         return None
 
 
-def subjects(row: Row, name: str) -> Counter[str]:
-    """What the points or the decisions are about. The heading of a column of
-    points may contain a colon, and so may the reason for a decision."""
-    split = str.rpartition if name == "points" else str.partition
-    return collections.Counter(
-        split(entry, ": ")[0] for entry in row[name].split(SEPARATOR) if entry)
-
-
 def value(row: Row, name: str) -> object:
-    """A column's meaning: equal points and equal moments are equal."""
+    """A column's meaning: equal moments are equal."""
     if name in ("submitted", "deadline"):
         return moment(row, name) or row[name]
-    return points(row, name) or row[name]
+    return stored({name: row[name]})[name]
 
 
 def cell(text: object) -> str:
@@ -91,9 +82,9 @@ def of_class(grades: Class) -> List[Row]:
             one, mark.as_json(), partner=one.standing.shared_by,
             teams="platform" if one.standing.is_platforms_team else "",
             selected=one.standing.selected,
-            tests=one.labs and f"{one.score:g} of {one.max_score:g}",
+            tests=one.labs and Points(one.score, one.max_score),
             points=_entries(
-                (name, f"{column.score:g} of {column.max_score:g}")
+                (name, str(Points(column.score, column.max_score)))
                 for name, column in mark.labs.items()
                 if name in grades.policy.manual
                 and (column.score or column.max_score)),
@@ -128,22 +119,23 @@ def of_last_report(results: pathlib.Path) -> List[Row]:
 
 def _row(one: Graded, grade: Mapping[str, Any], **columns: object) -> Row:
     """`grade` has the form of grade.json, which every kit has written."""
-    return {name: cell(value) for name, value in dict(
+    row = dict(
         columns, student=one.student, name=identity.real_name(one),
-        label=identity.label(one),
-        ids=SEPARATOR.join(across_labs.lasting_ids(one)),
-        work=one.grading.sha256[:8],
-        grade=f"{grade['final']:g} of {grade['max_score']:g}"
+        label=identity.label(one), work=one.grading.sha256[:8],
+        ids=list(map(cell, across_labs.lasting_ids(one))),
+        grade=Points(grade["final"], grade["max_score"])
         if "final" in grade else EXCUSED if "excused" in grade else PENDING,
-        calculation=SEPARATOR.join([
-            *(f"{name}: {lab['score']:g}"
+        calculation=[
+            *(cell(f"{name}: {lab['score']:g}")
               for name, lab in grade.get("labs", {}).items()),
-            *grade.get("steps", ())])).items()}
+            *map(cell, grade.get("steps", ()))])
+    return {name: value if isinstance(value, Points) or name in _LISTS
+            else cell(value) for name, value in row.items()}
 
 
-def _entries(pairs: Iterable[Tuple[str, str]]) -> str:
-    return SEPARATOR.join(sorted(f"{what}: {value}".replace("|", "/")
-                                 for what, value in pairs))
+def _entries(pairs: Iterable[Tuple[str, str]]) -> List[Item]:
+    return sorted((Item(*(cell(text).replace("|", "/") for text in pair))
+                   for pair in pairs), key=str)
 
 
 def _decision(over: Override) -> Tuple[str, str]:
@@ -202,11 +194,18 @@ def describe(name: str, before: Row, after: Row) -> str:
             "a new submission" if after[name] else "no files were graded"
     if name == "options":
         return "graded with another kit, course file or options"
-    old, new = (collections.Counter(row[name].split(SEPARATOR))
-                for row in (before, after))
-    return f"{name}: " + " -> ".join(
-        ", ".join(one.replace(": ", " ", 1) for one in entries.elements())
-        or "none" for entries in (old - new, new - old))
+    if name not in _LISTS:
+        return f"{name}: {before[name] or 'none'} -> {after[name] or 'none'}"
+    old, new = (collections.Counter(
+        " ".join(item) if isinstance(item, Item) else item
+        for item in row[name]) for row in (before, after))
+    return f"{name}: " + " -> ".join(", ".join(items.elements()) or "none"
+                                     for items in (old - new, new - old))
+
+
+def as_student(row: Row) -> Graded:
+    return Graded(row["student"], pathlib.Path(),
+                  Person(row["name"], ids=row["ids"]))
 
 
 def pair(rows: Sequence[Row], earlier: Sequence[Row]) -> Dict[str, str]:
@@ -214,9 +213,8 @@ def pair(rows: Sequence[Row], earlier: Sequence[Row]) -> Dict[str, str]:
     when a student's work arrives by another route."""
     same = {name: name for name in {row["student"] for row in rows}
             & {row["student"] for row in earlier}}
-    these, those = ([Graded.of(row["student"], pathlib.Path(), {
-        "name": row["name"], "ids": row["ids"].split(SEPARATOR)})
-        for row in some if row["student"] not in same]
+    these, those = (
+        [as_student(row) for row in some if row["student"] not in same]
         for some in (rows, earlier))
     renamed, _ = across_labs.pair(these, those, "the ledger")
     return {**same, **{name: one.student for name, one in renamed.items()}}

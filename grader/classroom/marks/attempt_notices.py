@@ -12,7 +12,7 @@ from typing import Callable, Iterator, List, Optional, Sequence
 from conclave.common import times
 
 from ..common.notice import Notice, Reason, notice
-from ..intake.attempt import COMMIT, SAVED, TAG, Attempt
+from ..results.attempt import COMMIT, SAVED, TAG, Attempt
 from ..results.store import Graded
 from ..roster.identity import named
 from .selection import Choice, Why, describe

@@ -11,7 +11,7 @@ from typing import Any, Iterator, List, Mapping, Optional, Sequence, Tuple
 from conclave.common import times
 
 from ..common.notice import Notice, notice
-from ..intake.attempt import TAG, graded_in
+from ..results.attempt import TAG
 from ..intake.clones import CHECKED_OUT, MERGED
 from ..results.store import Graded
 from . import attempts, lateness
@@ -51,8 +51,7 @@ def _left_out(
         late: Optional[Late]) -> Iterator[Tuple[str, datetime.datetime, bool]]:
     """Each branch with newer code, its date, and whether that is in time."""
     one = team[0]
-    attempt = graded_in(one.upload)
-    is_tagged = attempt is not None and attempt.kind == TAG
+    is_tagged = one.upload.attempt and one.upload.attempt.kind == TAG
     cutoff = attempts.cutoff(one, late)
     limits = ([cutoff] if cutoff else []) + [
         lateness.deadline_of(each, late) for each in team if late and cutoff]

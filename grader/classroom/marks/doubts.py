@@ -115,8 +115,8 @@ def misplaced_extensions(plan: CourseFile, lab: str, late_rows: List[Graded]
                     yield notice(
                         "misplaced-extension", "{} is late, but has an "
                         "extension to {} under {}; if it is for {}, move it",
-                        identity.named(directory.row(
-                            directory.find(name, ""))), when, other.where, lab)
+                        identity.named(*map(directory.row, directory.find_all(
+                            name, ""))), when, other.where, lab)
 
 
 def about_sections(plan: CourseFile, titles: Collection[str]) -> List[Notice]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Dict, Iterator, List, Sequence, Tuple
 
-from ..common.notice import Notice, notice
+from ..common.notice import Names, Notice, notice
 from ..results.store import Graded
-from ..roster.identity import label
+from ..roster.identity import named
 from .marks import Mark, Marker, Policy
 from .overrides import EVERYBODY, Override
 
@@ -46,5 +46,5 @@ def warnings(rows: Sequence[Graded], marks: Sequence[Mark], policy: Policy
             yield notice(
                 "idle-override", "{} does not change the grade of {}; correct "
                 "or remove it", where,
-                "; ".join(label(rows[at]) for at in own) or "any student",
-                students=[rows[at].student for at in own])
+                named(*(rows[at] for at in own)) if own
+                else Names(["any student"], ()))

@@ -13,8 +13,8 @@ from typing import (AbstractSet, Dict, Iterator, List, Mapping, Optional,
 
 from basics import on_disk
 
-from ..intake.attempt import (COMMIT, DOWNLOAD, FILES, MISSING, SAVED, TAG,
-                              Attempt, from_json, graded_in)
+from ..results.attempt import (COMMIT, DOWNLOAD, FILES, MISSING, SAVED, TAG,
+                               Attempt)
 from ..results import inspections, history, store
 from ..results.history import History, Record
 from ..results.store import Graded
@@ -69,13 +69,13 @@ def has_result(upload: Graded, attempt: Attempt) -> bool:
 def shows_history(upload: Graded) -> bool:
     """Whether the download lists all attempts of the upload's students. If
     that is not recorded, it does if it lists any."""
-    kinds = {kind for kind, *_ in upload.upload.offered}
+    kinds = {attempt.kind for attempt in upload.upload.offered}
     known = upload.upload.has_history
     return bool(kinds - {COMMIT}) if known is None else known
 
 
 def _was_selected(upload: Graded, attempt: Attempt) -> bool:
-    graded = graded_in(upload.upload) or Attempt(DOWNLOAD, _paths(upload), "")
+    graded = upload.upload.attempt or Attempt(DOWNLOAD, _paths(upload), "")
     if attempt.id:
         kinds = {graded.kind, attempt.kind}
         return graded.id == attempt.id and (
@@ -134,7 +134,7 @@ def _of_upload(results: pathlib.Path, upload: Graded, authors: Tuple[str, ...],
 
 
 def _in_download(upload: Graded, last: Attempt) -> Iterator[Attempt]:
-    offered = list(map(from_json, upload.upload.offered))
+    offered = list(upload.upload.offered)
     if offered and offered[0].kind == TAG:
         tag = offered.pop(0)
         yield last._replace(kind=TAG, id=tag.id)

@@ -15,13 +15,13 @@ from typing import (Any, Dict, Iterable, Iterator, List, Optional, Sequence,
 from basics import on_disk
 
 from ..common import sheet
-from ..common.notice import Notice, Reason, notice
+from ..common.notice import TEXT, Lines, Names, Notice, Reason, notice
 from ..common.trouble import CONFLICT, Trouble
 from ..results import store
 from ..results.store import Graded
 from ..roster.identity import Directory, Unknown, label, real_name
 from .partners import submitter
-from .points_table import ONLY_TOTAL, PERSONAL, TEAM, Column, read
+from .points_table import ONLY_TOTAL, PERSONAL, TEAM, Column, Row, read
 
 TEMPLATE = "points.csv"  # in RESULTS/answers/, for the instructor to fill in
 INTERVIEW_TEMPLATE = "interview-points.csv"  # in RESULTS/interviews/
@@ -77,9 +77,9 @@ def not_imported(results: pathlib.Path,
     not count."""
 
     def points(some: Sequence[Column]) -> List[Tuple[str, float, Any, float]]:
-        return sorted((one.name, one.most, row["ids"], row["points"])
+        return sorted((one.name, one.most, row.ids, row.points)
                       for one in some for row in one.rows
-                      if row["points"] is not None)
+                      if row.points is not None)
 
     warnings = []
     for path in (results / store.ANSWERS / TEMPLATE,
@@ -136,23 +136,23 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
                 f"'{name}' is out of {other.most:g} in {other.source} but out "
                 f"of {column.most:g} in {column.source}; {CONFLICT}")
         for student, row in rows.items():
-            before, comment = manual.points.get(student, (row["points"], ""))
+            assert row.points is not None
+            before, comment = manual.points.get(student, (row.points, ""))
             other = origins.setdefault((name, student), column)
-            if before != row["points"]:
+            if before != row.points:
                 raise Trouble(
-                    f"{row['name']} has {before:g} for '{name}' in "
-                    f"{other.source} but {row['points']:g} in "
-                    f"{column.source}, line {row['line']}; {CONFLICT}")
-            manual.points[student] = (row["points"], row["comment"] or comment)
-            if row["comment"]:
-                manual.shareable[student] = row.get("shareable",
-                                                    row["comment"])
-                manual.for_team[student] = row.get("for_team", "")
+                    f"{row.name} has {before:g} for '{name}' in "
+                    f"{other.source} but {row.points:g} in "
+                    f"{column.source}, line {row.line}; {CONFLICT}")
+            manual.points[student] = (row.points, row.comment or comment)
+            if row.comment:
+                manual.shareable[student] = row.shareable
+                manual.for_team[student] = row.for_team
+    tables: Dict[str, List[Manual]] = {}
     for column in columns:
-        _keep_comments(column, found[first[column.name.lower()].name],
-                       directory)
-    for column, _ in entered:  # Gradescope's rows without a submission
         manual = found[first[column.name.lower()].name]
+        tables.setdefault(column.source, []).append(manual)
+        _keep_comments(column, manual, directory)
         for student in _by_student(column, directory, True):
             whose = directory.row(student)
             if not (whose.upload.absent or student in manual.points):
@@ -162,12 +162,8 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
     if missing:
         warnings.append(notice(
             "no-manual-submission", "Gradescope has no submission from {}, "
-            "who got 0 manual points", "; ".join(missing.values()),
-            students=list(missing)))
-    tables: Dict[str, List[Manual]] = {}
-    for column in columns:
-        tables.setdefault(column.source, []).append(
-            found[first[column.name.lower()].name])
+            "who got 0 manual points",
+            Names(list(missing.values()), list(missing))))
     teams = _teams(students)
     for name, manual in found.items():
         warnings += _share(name, manual, teams, list(tables.values()))
@@ -194,9 +190,9 @@ def _about_differences(name: str, column: Manual,
             yield notice(
                 "team-points", "'{}' is a [team] column, but partners have "
                 "different points: {}. Give the team one number", name,
-                " and ".join(f"{who} has {number:g}"
-                             for who, number in points.items()),
-                students=[row.student for row in team])
+                Names([notice(TEXT, "{} has {}", who, f"{number:g}")
+                       for who, number in points.items()],
+                      [row.student for row in team], " and "))
 
 
 def _without_unusable_rows(columns: Sequence[Column], directory: Directory
@@ -204,49 +200,48 @@ def _without_unusable_rows(columns: Sequence[Column], directory: Directory
     """Leaves out each optional row that names no student, or that contradicts
     an earlier one. Returns warnings too."""
     kept, warnings = [], []
-    earlier: Dict[Tuple[str, str], Tuple[str, Dict[str, Any]]] = {}
+    earlier: Dict[Tuple[str, str], Tuple[str, Row]] = {}
     for column in columns:
         rows = []
         for row in column.rows:
             try:
-                if row.get("optional"):
-                    where = f"{column.source}, line {row['line']}"
-                    for student in _students_of(row, directory, where):
+                if row.is_optional:
+                    for student in _students_of(row, column, directory):
                         _check_first(column, row, student, earlier)
                 rows.append(row)
             except Trouble as error:
                 warnings.append(notice(
-                    "unused-row", "{} (the row was not used)", error))
+                    "unused-row", "{} (the row was not used)", error,
+                    lines=Lines([row.line], column.rows)))
         is_whole = len(rows) == len(column.rows)
         kept.append(column if is_whole else replace(column, rows=rows))
     return kept, list(dict.fromkeys(warnings))
 
 
-def _check_first(column: Column, row: Dict[str, Any], student: str,
-                 earlier: Dict[Tuple[str, str], Tuple[str, Dict[str, Any]]]
+def _check_first(column: Column, row: Row, student: str,
+                 earlier: Dict[Tuple[str, str], Tuple[str, Row]]
                  ) -> None:
     """Records a student's deduction. Trouble if there is another one."""
-    if column.most or row["points"] is None:
+    if column.most or row.points is None:
         return
     source, first = earlier.setdefault((column.name.lower(), student),
                                        (column.source, row))
     if first is not row and (source == column.source
-                             or first["points"] != row["points"]):
-        raise Trouble(f"{column.source}, line {row['line']}: {row['name']} "
+                             or first.points != row.points):
+        raise Trouble(f"{column.source}, line {row.line}: {row.name} "
                       f"already has points for '{column.name}' in {source}, "
-                      f"line {first['line']}")
+                      f"line {first.line}")
 
 
 def _keep_comments(column: Column, manual: Manual, directory: Directory
                    ) -> None:
     """Adds the comments of the rows that have no points. Trouble."""
     for row in column.rows:
-        if row["points"] is None and "for_team" in row:
-            for student in _students_of(
-                    row, directory, f"{column.source}, line {row['line']}"):
+        if row.points is None:
+            for student in _students_of(row, column, directory):
                 manual.more_comments.setdefault(student, []).append(
-                    row["comment"])
-                manual.for_team[student] = row["for_team"]
+                    row.comment)
+                manual.for_team[student] = row.for_team
 
 
 def _share(name: str, column: Manual, teams: Iterable[Sequence[Graded]],
@@ -269,13 +264,13 @@ def _share(name: str, column: Manual, teams: Iterable[Sequence[Graded]],
                 column.points[partner.student][0], "" if is_private
                 else column.shareable.get(partner.student, ""))
             if not row.person.dropped:
-                filled[row.student] = f"{label(row)} (from {label(partner)})"
+                filled[row.student] = notice(TEXT, "{} (from {})", label(row),
+                                             label(partner))
     return [notice(
         "partners-points", "the empty cells of '{}' were filled with a "
         "partner's points for {}. Add [team] to the column's heading if that "
         "is right, or [personal] if each student earns these points alone",
-        name, "; ".join(text for _, text in sorted(filled.items())),
-        students=list(filled))
+        name, Names([filled[name] for name in sorted(filled)], list(filled)))
     ] if filled and not column.scope else []
 
 
@@ -306,35 +301,32 @@ def _giver(column: Manual, team: Sequence[Graded]) -> Optional[Graded]:
 
 
 def _by_student(column: Column, directory: Directory, missing: bool = False
-                ) -> Dict[str, Dict[str, Any]]:
+                ) -> Dict[str, Row]:
     """The rows with points, or those without a submission. Trouble."""
-    found: Dict[str, Dict[str, Any]] = {}
+    found: Dict[str, Row] = {}
     for row in column.rows:
-        if row["points"] is None or row.get("missing", False) != missing:
+        if row.points is None or row.is_missing != missing:
             continue
-        where = f"{column.source}, line {row['line']}"
         try:
-            students = _students_of(row, directory, where)
+            students = _students_of(row, column, directory)
         except Unknown:
             if missing:
                 continue
             raise
         for student in students:
             if found.setdefault(student, row) is not row and not missing:
-                raise Trouble(f"{where}: {row['name']} already has points in "
-                              f"line {found[student]['line']}")
+                raise Trouble(f"{column.source}, line {row.line}: {row.name} "
+                              "already has points in line "
+                              f"{found[student].line}")
     return found
 
 
-def _students_of(row: Dict[str, Any], directory: Directory, where: str
-                 ) -> List[str]:
-    """A row that has only a team's name is for each member. Trouble."""
-    has_only_name = set(row["ids"]) <= {row["name"]}
-    return has_only_name and directory.members(row["name"]) or \
-        [directory.find_row(row["name"], row["ids"], where)]
+def _students_of(row: Row, column: Column, directory: Directory) -> List[str]:
+    return directory.find_rows(row.name, row.ids,
+                               f"{column.source}, line {row.line}")
 
 
-def _separate_totals(entered: Sequence[Tuple[Column, Dict[str, Any]]]
+def _separate_totals(entered: Sequence[Tuple[Column, Dict[str, Row]]]
                      ) -> List[Notice]:
     """Files with only a total are parts of one table if their students differ.
     Otherwise each gets its own name, so that they add up. Returns warnings."""

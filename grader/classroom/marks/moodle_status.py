@@ -14,7 +14,7 @@ from typing import List, Optional, Sequence, Tuple
 from conclave.common import times
 from conclave.common.calendars import plain
 
-from ..common.notice import Notice, notice
+from ..common.notice import Names, Notice, notice
 from ..results.store import Graded
 from ..roster import identity, people
 from . import repeats
@@ -40,7 +40,8 @@ def warnings(rows: Sequence[Graded], late: Optional[Late]) -> List[Notice]:
         "likely cause is the time zone: the worksheet has its times in the "
         "zone of your Moodle profile, and they were read as {}. Set your "
         "profile to that zone, and download the worksheet again; or check "
-        "that Moodle has the same deadline", "; ".join(names), late.zone)]
+        "that Moodle has the same deadline", Names(names, ()), late.zone,
+        students=[row.student for row in rows])]
 
 
 def _is_contradicted(row: Graded, late: Late) -> bool:

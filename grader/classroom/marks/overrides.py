@@ -17,6 +17,7 @@ results. docs/manual-points.md has the meaning of each key.
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import fnmatch
 import itertools
@@ -75,6 +76,12 @@ class Score:
         else:  # Rescaled tests have more decimals, which must stay.
             after = round(before + round(self.points, 2), 9)
         return max(min(least, before), after)
+
+
+# The keys and totals that need one student.
+_PERSONAL = {WITH: Score(), ATTEMPT: Score(),
+             HELD: Score(is_relative=True, is_held=True),
+             **dict.fromkeys(("excused", "ex"), Score(is_excused=True))}
 
 
 @dataclass(frozen=True)
@@ -169,18 +176,11 @@ def _points(data: Mapping[str, Any], what: str, where: str
         return Score(), number(data["worth"], f'{where}: "worth"')
     if what in (WITH, TOTAL, ATTEMPT) and "score" in data:
         raise Trouble(f'{where}: "{what}" takes no "score"')
-    if what in (WITH, ATTEMPT):
+    word = what if what in (WITH, ATTEMPT) else str(data.get(TOTAL)).lower()
+    if word in _PERSONAL and (what != TOTAL or word not in _WHAT):
         if data["student"] == EVERYBODY:
-            raise Trouble(f'{where}: "{what}" requires one student, not "*"')
-        return Score(), None
-    if str(data.get(TOTAL)).lower() in ("excused", EXCUSED.lower()):
-        if data["student"] == EVERYBODY:
-            raise Trouble(f'{where}: "excused" requires one student, not "*"')
-        return Score(is_excused=True), None
-    if str(data.get(TOTAL)).lower() == HELD:
-        if data["student"] == EVERYBODY:
-            raise Trouble(f'{where}: "{HELD}" requires one student, not "*"')
-        return Score(is_relative=True, is_held=True), None
+            raise Trouble(f'{where}: "{word}" requires one student, not "*"')
+        return _PERSONAL[word], None
     key = TOTAL if what == TOTAL else "score"
     return _score(data.get(key), f'{where}: "{key}"'), None
 
@@ -353,8 +353,9 @@ def priced(graded: Sequence[Graded], overrides: Sequence[Override]
     entries = [over for over in overrides if over.worth is not None]
     if not entries:
         return list(graded)
-    most = {test["name"]: test["max_score"]
-            for one in graded for _, test in one.tests()}
+    most = collections.defaultdict(float, {
+        test["name"]: test["max_score"]
+        for one in graded for _, test in one.tests()})
     prices: Dict[str, Tuple[float, bool]] = {}
     for over in entries:
         whole = sum(most[test] for test in over.tests)

@@ -8,7 +8,7 @@ from typing import List, Sequence
 from conclave.common import times
 
 from ..common.trouble import Trouble
-from ..intake.attempt import COMMIT, SAVED, TAG, Attempt
+from ..results.attempt import COMMIT, SAVED, TAG, Attempt
 from .overrides import Override
 
 _DIGEST_LENGTH = 8  # as in RESULTS/replaced/ and accepted.csv

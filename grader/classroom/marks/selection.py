@@ -23,7 +23,7 @@ from typing import (Callable, Container, Dict, Iterable, List, Mapping,
 
 from conclave.common import times
 
-from ..intake.attempt import COMMIT, DOWNLOAD, TAG, Attempt
+from ..results.attempt import COMMIT, DOWNLOAD, TAG, Attempt
 
 EARLIEST = datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
 

@@ -6,11 +6,13 @@ tables below have the exceptions.
 
 from __future__ import annotations
 
-from typing import Iterable, List, Set
+import contextlib
+from typing import Any, Dict, Iterable, List, Sequence, Set
 
 from ..common.notice import Notice, causes, kind_of, students_of
+from ..common.trouble import Trouble
 from ..marks.partners import submitter
-from ..roster.identity import label
+from ..roster.identity import Directory, label
 from .standing import Class
 
 REMEDY = ("Check each warning, correct its cause or add the code shown, and "
@@ -26,7 +28,8 @@ _ABSENT = {
     "not-a-submission", "symbolic-link", "not-a-file", "other-owner",
     "no-clone", "empty-section", "canvas-group", "not-listed", "several-rows",
     "unknown-group"}
-# Everyone who shares the named students' upload.
+# Everyone who shares the named students' upload. A table's row counts for
+# them too, because it may fill their empty cells.
 _TEAMS = {"partner-submitted", "partner-too-late", "flaky",
           "unreadable-upload"}
 
@@ -38,17 +41,40 @@ def find(told: Class, warnings: Iterable[Notice]) -> Set[str]:
     absent = {mark.student for mark in told.marks if mark.is_missing}
     named: Set[str] = set()
     teams: Set[str] = set()
+    tables: Dict[int, Dict[int, List[str]]] = {}
     for warning in causes(warnings):
         kind, students = kind_of(warning), students_of(warning)
         if kind in _NOBODY:
             continue
+        if warning.lines:
+            numbers, table = warning.lines
+            if id(table) not in tables:
+                tables[id(table)] = _by_line(told, table)
+            students = _in_lines(told, numbers, tables[id(table)])
         if students is None and kind not in _ABSENT:
             return {row.student for row in graded}
         named.update(students or (), absent if kind in _ABSENT else ())
-        if kind in _TEAMS:
+        if kind in _TEAMS or warning.lines:
             teams.update(uploads.get(name, name) for name in students or ())
     return {row.student for row in graded
             if row.student in named or submitter(row) in teams}
+
+
+def _by_line(told: Class, table: Sequence[Any]) -> Dict[int, List[str]]:
+    directory, found = Directory([*told.rows, *told.dropped]), {}
+    for row in table:
+        with contextlib.suppress(Trouble):
+            found[row.line] = directory.find_rows(row.name, row.ids, "")
+    return found
+
+
+def _in_lines(told: Class, numbers: Sequence[int],
+              by_line: Dict[int, List[str]]) -> List[str]:
+    """A row that names no student may be meant for any who has no row."""
+    found = [name for line in numbers for name in by_line.get(line, ())]
+    if all(line in by_line for line in numbers):
+        return found
+    return [*found, *set(told.all_marks).difference(*by_line.values())]
 
 
 def is_everyone(told: Class) -> bool:

@@ -20,34 +20,16 @@ from ..results.store import Graded
 from ..roster.identity import label
 
 
-@dataclass(frozen=True)
-class Change:
-    """One student's results, before and after."""
-
-    student: str
-    before: float
-    after: float
-    why: str            # what was different about the second grade
-    tests: List[str]    # that went otherwise
-
-    def lines(self) -> List[str]:
-        head = (f"{self.student}: {self.before:g} -> {self.after:g} points "
-                f"({self.why})")
-        return [head, *(f"    {one}" for one in compare.shown(self.tests))]
-
-
-def find(results: pathlib.Path) -> List[Change]:
+def find(results: pathlib.Path) -> List[compare.Pair]:
     """Those whose points or verdicts moved."""
     changes = []
     for before in store.each(results, store.EARLIER):
         now = store.read(results / store.STUDENTS / before.student)
         if now is None:
             continue
-        tests = compare.differences(before.result, now.result, hashes=False)
-        if tests or before.score != now.score or \
-                before.grading.refused != now.grading.refused:
-            changes.append(Change(now.student, before.score, now.score,
-                                  _why(before, now), tests))
+        pair = compare.pair(before, now, hashes=False)
+        if not pair.same or before.grading.refused != now.grading.refused:
+            changes.append(pair._replace(why=_why(before, now)))
     return changes
 
 
@@ -68,18 +50,20 @@ def _why(before: store.Graded, now: store.Graded) -> str:
                                 "options")
 
 
-def headline(changes: List[Change]) -> str:
+def headline(changes: List[compare.Pair]) -> str:
     return (f"{len(changes)} result{'s' if len(changes) != 1 else ''} changed "
             "in the last regrade")
 
 
-def text(changes: List[Change]) -> str:
+def text(changes: List[compare.Pair]) -> str:
     """changes.txt."""
     if not changes:
         return "No result changed in the last regrade.\n"
     lines = [f"{headline(changes)}:", ""]
     for change in changes:
-        lines += change.lines() + [""]
+        lines.append(f"{change.student}: {change.before:g} -> "
+                     f"{change.after:g} points ({change.why})")
+        lines += [*(f"    {one}" for one in compare.shown(change.tests)), ""]
     return "\n".join(lines)
 
 

@@ -13,8 +13,9 @@ from __future__ import annotations
 
 import json
 import pathlib
+import zipfile
 import zlib
-from typing import Dict, List
+from typing import Dict
 
 from basics import on_disk
 from conclave.common.failure import GraderError
@@ -22,17 +23,11 @@ from conclave.common.failure import GraderError
 INDEX = ".index"
 
 
-def kits(store: pathlib.Path) -> List[str]:
-    """A store that does not exist has none. Raises GraderError."""
-    return list(read(store, "/"))  # No name starts so, and no file is read.
-
-
 def read(store: pathlib.Path, prefix: str = "") -> Dict[str, Dict[str, bytes]]:
     """Each kit's files whose names start with `prefix`, oldest kit first.
     Raises GraderError."""
     if not on_disk.exists(store):
         return {}
-    import zipfile  # A grade with today's tests does not need it.
     try:
         with zipfile.ZipFile(store) as archive:
             index = json.loads(archive.read(INDEX))

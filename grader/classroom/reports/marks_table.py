@@ -30,19 +30,14 @@ def _digest(data: bytes) -> str:
     return store.digest(data)[:8]
 
 
-def _rows(results: pathlib.Path) -> Dict[str, Dict[str, str]]:
-    with contextlib.suppress(Trouble):  # It is missing or no table.
-        header, *lines = (row.values for row in Sheet(results / _NAME).rows)
-        return {line[0]: dict(zip(header, line)) for line in lines if line}
-    return {}
-
-
 def reported_times(results: pathlib.Path) -> Dict[str, str]:
     """Each student's submission time in the last report, as ISO."""
     found = {}
-    for student, row in _rows(results).items():
-        with contextlib.suppress(times.BadTime):
-            found[student] = times.read(row.get("handed in", "")).isoformat()
+    with contextlib.suppress(Trouble):  # It is missing or no table.
+        for row in Sheet(results / _NAME).records():
+            with contextlib.suppress(times.BadTime, KeyError):
+                when = times.read(row["handed in"])
+                found[row["student"]] = when.isoformat()
     return found
 
 

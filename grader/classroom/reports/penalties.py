@@ -7,7 +7,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
-from typing import Dict, List, NamedTuple, Optional, Sequence
+from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from basics import on_disk
 from conclave.course.course_file import CourseFile
@@ -15,8 +15,9 @@ from conclave.course.course_file import CourseFile
 from ..common.decoded import Formats
 from ..common.notice import Notice, notice
 from ..common.trouble import Trouble
-from ..marks import (attempts, deadlines, doubts, lateness, manual, marks,
-                     overrides, partners)
+from ..marks import (deadlines, doubts, lateness, manual, marks, overrides,
+                     partners)
+from ..marks.attempts import Attempts
 from ..results import pending, store, summary
 from ..results.sources import MANUAL, Sources
 from ..results.store import Graded
@@ -32,7 +33,7 @@ class Grades(NamedTuple):
     policy: marks.Policy
     marks: List[marks.Mark]
     warnings: List[Notice]
-    attempts: attempts.Attempts
+    attempts: Attempts
 
 
 class Term:
@@ -49,11 +50,9 @@ class Term:
         """Trouble."""
         own = pending.with_pending(results, summary.read_all(results))
         labs = list(marks.full_marks(own))
-        teams, warnings = everyone(results, own, inputs, labs)
-        late = self.policy(results, inputs, teams, labs, warnings)
-        submitted = attempts.Attempts(results, teams, late, own,
-                                      inputs.overrides)
+        submitted, warnings = self.attempts(inputs, own, labs)
         submitted.hold_back(inputs.sources)
+        late = submitted.late
         rows, chosen = submitted.rows()
         directory = identity.Directory(rows)
         deadlines.hold_back(rows, late)
@@ -102,10 +101,8 @@ class Term:
         first = next((one for one in store.each(results) if one.labs), None)
         labs = [lab["name"] for lab in first.labs] if first else []
         inputs = self.inputs(results)
-        teams, _ = everyone(results, own, inputs, labs)
-        late = self.policy(results, inputs, teams, labs, [])
-        submitted = attempts.Attempts(results, teams, late, own,
-                                      inputs.overrides)
+        submitted, _ = self.attempts(inputs, own, labs)
+        late = submitted.late
         if late and late.earlier:  # Its slip days may select another attempt.
             submitted.hold_back(inputs.sources)
         rows, _ = submitted.rows()
@@ -121,10 +118,19 @@ class Term:
                     for one, mark in zip(found.rows, found.marks)]
         return spent
 
-    def policy(self, results: pathlib.Path, inputs: Inputs,
-               teams: Sequence[partners.Team], labs: Sequence[str],
-               warnings: List[Notice]) -> Optional[lateness.Late]:
+    def attempts(self, inputs: Inputs, own: Sequence[Graded],
+                 labs: Sequence[str]) -> Tuple[Attempts, List[Notice]]:
+        """The submissions need not be graded yet. Trouble."""
+        teams, warnings = everyone(inputs, own, labs)
+        late = self._policy(inputs, teams, labs, warnings)
+        return Attempts(inputs.results, teams, late, own,
+                        inputs.overrides), warnings
+
+    def _policy(self, inputs: Inputs, teams: Sequence[partners.Team],
+                labs: Sequence[str], warnings: List[Notice]
+                ) -> Optional[lateness.Late]:
         """A lab's late policy, with the free days used before it. Trouble."""
+        results = inputs.results
         late = _late(results, inputs, labs, warnings)
         if late is None:
             return None
@@ -155,15 +161,6 @@ class Term:
         inputs.sources.slip_days = {"earlier": names, "used": late.used}
         warnings += doubts.about_policy(late, inputs.plan) + more
         return late
-
-
-def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
-                ) -> attempts.Attempts:
-    """For submissions that need not be graded yet. Trouble."""
-    teams, _ = everyone(inputs.results, own, inputs, labs)
-    term = Term(inputs.plan, inputs.formats)
-    return attempts.Attempts(inputs.results, teams, term.policy(
-        inputs.results, inputs, teams, labs, []), own, inputs.overrides)
 
 
 def _locate(inputs: Inputs, name: str) -> pathlib.Path:

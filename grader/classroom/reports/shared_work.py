@@ -109,4 +109,4 @@ class SharedWork:
 
 def _anonymous(row: Graded, folder: pathlib.Path) -> Graded:
     return Graded(_TEAM, folder, Person(), Upload(), row.grading,
-                  result=row.result, source=row.source or row.folder)
+                  result=row.result, source=row.home)

@@ -130,7 +130,7 @@ def read(results: pathlib.Path, plan: CourseFile,
             f"{results.name} is not completely graded, so no table was "
             "written. Finish grading it, or set these students' \"total\" in "
             "its overrides.json:" + "".join(
-                f"\n  {line}" for line in told.pending_lines()))
+                f"\n  {line}" for line in told.pending_lines(told.pending)))
     return told
 
 

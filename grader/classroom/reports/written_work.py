@@ -34,7 +34,7 @@ def _all_files(row: Graded) -> Dict[str, pathlib.Path]:
     """By the names in intake/written_work.py."""
     found = {}
     for top in row.standing.written_work or [
-            (row.source or row.folder) / store.ANSWERS]:
+            row.home / store.ANSWERS]:
         for path in on_disk.files_below(top):
             found[path.relative_to(top).as_posix()] = path
     return found

@@ -220,12 +220,10 @@ def _add_records(results: pathlib.Path) -> None:
 def _is_edited(results: pathlib.Path) -> bool:
     """Whether marks.csv contradicts a student's grade.json."""
     with contextlib.suppress(Trouble):  # It is no table.
-        header, *lines = (
-            row.values for row in Sheet(results / store.MARKS).rows)
-        for line in filter(None, lines):
-            grade = store.read_json(
-                results / store.STUDENTS / line[0] / store.GRADE)
-            final = dict(zip(header, line)).get("final", "")
+        for row in Sheet(results / store.MARKS).records():
+            grade = store.read_json(results.joinpath(
+                store.STUDENTS, row.get("student", ""), store.GRADE))
+            final = row.get("final", "")
             if grade and cells.number(final) != grade.get("final"):
                 return True
     return False
@@ -252,7 +250,7 @@ def about_packages(graded: Sequence[store.Graded]) -> List[Notice]:
 
 
 def _was_not_told(student: store.Graded) -> bool:
-    top = student.folder / store.SUBMISSION / student.grading.top
+    top = student.code
     for lab in student.labs:
         deduction = scoring.deduction_of(lab)
         # Lab 1 has no safety test, so its deduction affects few students.

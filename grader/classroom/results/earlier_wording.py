@@ -1,4 +1,5 @@
-"""Turns the sentences that kits up to 1.22 stored into today's data.
+"""Turns stored text into today's data: the sentences of kits up to 1.22, and
+the ledger's rows, whose form is still that of those kits.
 
 This is the only code that reads the kit's own wording.
 """
@@ -9,7 +10,7 @@ import re
 from typing import Any, Dict, List, Mapping
 
 from ..common.notice import from_text
-from .records import UNTOUCHED, Note
+from .records import SEPARATOR, UNTOUCHED, Item, Note, Points
 
 Json = Dict[str, Any]
 _STARTER_CODE = "is unchanged from the starter code"
@@ -35,23 +36,36 @@ def completed(meta: Mapping[str, Any]) -> Json:
     if "run" not in meta:
         found["run"] = _options(str(meta.get("options", "")))
     found["file_notes"] = notes_of(meta)
+    found.setdefault("refused_for", meta.get("refused", "").partition("; ")[0])
     names = {text: name for name, text in meta.get("provisional", {}).items()}
     found["provisional"] = {names.get(text) or text.split(" ")[0]: text
                             for text in meta.get("look", ())}
     return found
 
 
-def notes_of(data: Mapping[str, Any]) -> List[Json]:
+def notes_of(data: Mapping[str, Any]) -> List[Note]:
     """The "file_notes" of a meta.json or a result.json."""
     if "file_notes" in data:
-        return list(data["file_notes"])
-    found = []
-    for text in (*data.get("findings", ()), *data.get("notes", ())):
-        if text.endswith(_STARTER_CODE):
-            found.append(Note(UNTOUCHED, text, True)._asdict())
-        elif _COSTS.search(text):
-            found.append(Note("", text, True)._asdict())
-    return found
+        return [Note(**note) for note in data["file_notes"]]
+    return [Note(UNTOUCHED if text.endswith(_STARTER_CODE) else "", text, True)
+            for text in (*data.get("findings", ()), *data.get("notes", ()))
+            if text.endswith(_STARTER_CODE) or _COSTS.search(text)]
+
+
+def ledger_row(stored: Mapping[str, str]) -> Json:
+    """The heading of a column of points may contain a colon, and so may the
+    reason for a decision."""
+    row: Json = dict(stored)
+    for name in row.keys() & {"grade", "tests"}:
+        if found := re.fullmatch(r"(\d+\.?\d*) of (\d+\.?\d*)", row[name]):
+            row[name] = Points(float(found[1]), float(found[2]))
+    for name in row.keys() & {"ids", "calculation", "points", "decisions"}:
+        row[name] = list(filter(None, row[name].split(SEPARATOR)))
+    for name, split in (("points", str.rpartition),
+                        ("decisions", str.partition)):
+        if name in row:
+            row[name] = [Item(*split(text, ": ")[::2]) for text in row[name]]
+    return row
 
 
 def _options(line: str) -> Json:

@@ -27,6 +27,7 @@ from conclave.reports import index_page, timeline
 
 from adapters import shown, text
 from adapters.shown import View
+from ..common.archive_bytes import zip_member
 from . import lost, store
 
 REPORT, GRADE = "report.txt", "grade.txt"
@@ -150,13 +151,6 @@ def _without_script(page: bytes, scripts: Dict[bytes, str]) -> bytes:
                          b"script-src 'nonce-timeline'", 1)
             + f'\n<script src="{name}" nonce="timeline">'.encode()
             + end + tail)
-
-
-def zip_member(name: str, mode: int = 0o644) -> zipfile.ZipInfo:
-    """With a fixed time, so that equal content gives an equal archive."""
-    member = zipfile.ZipInfo(name, (2026, 1, 1, 0, 0, 0))
-    member.external_attr = (0o100000 | mode) << 16
-    return member
 
 
 def write_index(pages: pathlib.Path, result: shown.Result) -> None:

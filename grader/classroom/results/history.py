@@ -35,7 +35,7 @@ class Record:
     source: Optional[str] = None  # of the last time
     # The times of earlier uploads of these files, each with its source.
     repeats: Dict[str, str] = field(default_factory=dict)
-    # As in intake/attempt.py:
+    # As in attempt.py:
     authors: List[str] = field(default_factory=list)  # of a platform's group
     version: int = 0
     serial: int = 0

@@ -16,7 +16,7 @@ from typing import List
 from adapters.shown import NOT_BUILT, NOT_RUN, PASSED
 from conclave.course import causes
 from conclave.course.scoring import deduction_of
-from . import real_only, store
+from . import real_only
 from .store import Graded
 
 NAME = "lost.txt"
@@ -38,7 +38,7 @@ def bare(text: str) -> str:
 
 def text(one: Graded) -> str:
     """lost.txt; "" if nothing was lost."""
-    here = one.folder / store.SUBMISSION / one.grading.top
+    here = one.code
     there = str(one.result.get("submission", ""))
     lines: List[str] = []
     points = 0.0

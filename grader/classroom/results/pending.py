@@ -10,13 +10,11 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Any, Dict, List, Mapping, Sequence
+from typing import Any, Dict, List, Sequence
 
 from ..common.notice import Reason
 from . import store
 from .store import Graded
-
-Facts = Mapping[str, Any]  # what meta.json will say about a submission
 
 
 def listed(results: pathlib.Path) -> Dict[str, Any]:
@@ -24,23 +22,26 @@ def listed(results: pathlib.Path) -> Dict[str, Any]:
     return dict(store.read_json(results / store.CLASS) or {})
 
 
-def expect(results: pathlib.Path, students: Mapping[str, Facts],
+def expect(results: pathlib.Path, rows: Sequence[Graded], parts: int = 1,
            **more: Any) -> None:
-    """Replaces the list of the class."""
+    """Replaces the list of the class, which is graded in so many parts."""
+    expected = {row.student: {**row.facts(), "part": (
+        f"{at % parts or parts}/{parts}" if parts > 1 else "")}
+        for at, row in enumerate(rows)}
     with store.locked(results, "class"):
         store.write_json(results / store.CLASS, {
-            "submissions": {name: facts["submission"]
-                            for name, facts in students.items()},
-            **more, "expected": students})
+            "submissions": {row.student: row.person.submission
+                            for row in rows},
+            **more, "expected": expected})
 
 
-def expect_one(results: pathlib.Path, student: str, facts: Facts) -> None:
+def expect_one(results: pathlib.Path, row: Graded) -> None:
     """Adds or replaces one student, if the class has a list."""
     with store.locked(results, "class"):
         data = listed(results)
         if "submissions" in data:
-            data["submissions"][student] = facts["submission"]
-            data.setdefault("expected", {})[student] = facts
+            data["submissions"][row.student] = row.person.submission
+            data.setdefault("expected", {})[row.student] = row.facts()
             store.write_json(results / store.CLASS, data)
 
 

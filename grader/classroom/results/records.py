@@ -13,9 +13,14 @@ from typing import (Any, Dict, Mapping, NamedTuple, Optional, Sequence, Type,
                     TypeVar)
 
 from ..common.notice import Reason
+from .attempt import COMMIT, Attempt
 
 UNTOUCHED = "untouched"  # the kind of note about a lab with only starter code
+SEPARATOR = " | "        # between the items of a stored column of the ledger
 _Record = TypeVar("_Record", "Person", "Upload", "Grading")
+# Kit 1.22 needs these keys even if they are empty.
+_ALWAYS_STORED = ("id", "name", "ids", "labels", "late", "when", "offered",
+                  "version", "serial", "attempt", "partners", "partner_ids")
 
 
 class Note(NamedTuple):
@@ -24,6 +29,26 @@ class Note(NamedTuple):
     kind: str
     text: str
     costs_points: bool
+
+
+class Points(NamedTuple):
+    """In a row of the ledger."""
+
+    score: float = 0.0
+    maximum: float = 0.0
+
+    def __str__(self) -> str:
+        return f"{self.score:g} of {self.maximum:g}"
+
+
+class Item(NamedTuple):
+    """A column of points or an override, in a row of the ledger."""
+
+    subject: str
+    value: str
+
+    def __str__(self) -> str:
+        return f"{self.subject}: {self.value}"
 
 
 class RunOptions(NamedTuple):
@@ -101,17 +126,20 @@ class Upload:
     handed_in: str = ""            # the newest file's time
     late: bool = False             # the platform's flag
     moodle_status: str = ""
-    # See intake/attempt.py for these.
-    version: int = 0
+    version: int = 0               # as in an Attempt
     serial: int = 0
-    attempt: Any = None                 # that was graded, if not the last
-    offered: Sequence[Any] = ()         # the other attempts
+    attempt: Optional[Attempt] = None   # that was graded, if not the last
+    offered: Sequence[Attempt] = ()     # the other attempts
     has_history: Optional[bool] = None  # whether those are all
     attempt_times: Mapping[str, str] = field(default_factory=dict)
     clone: Mapping[str, Any] = field(default_factory=dict)  # platforms.py
     is_given: bool = False         # by the staff; see given.py
     absent: bool = False           # Only a roster or a team has the student.
     is_test_student: bool = False  # Canvas's
+
+    @property
+    def is_plain_clone(self) -> bool:
+        return any(attempt.kind == COMMIT for attempt in self.offered[:1])
 
 
 @dataclass
@@ -130,11 +158,17 @@ class Grading:
     run: RunOptions = RunOptions()
     options: str = ""  # run.text(), as the kit that graded worded it
     top: str = ""      # the directory with the labs
+    stages: Sequence[str] = ()  # the labs' directories in it
+    graded_with: str = ""       # the student whose result was copied
     graded_at: str = ""
+    seconds: float = 0.0
     cpu_seconds: float = 0.0
     score: float = 0.0
+    max_score: float = 0.0
+    finished: bool = False
     step: Optional[str] = None     # only with --steps
     refused: str = ""              # why the upload is unusable
+    refused_for: str = ""          # the same without advice
     trouble: str = ""              # why it has no result
     findings: Sequence[str] = ()
     notes: Sequence[str] = ()
@@ -142,6 +176,13 @@ class Grading:
     # The sentence about each provisional test, by its name.
     provisional: Mapping[str, str] = field(default_factory=dict)
     tried_twice: Sequence[str] = ()
+
+    def as_json(self) -> Dict[str, Any]:
+        found = {**vars(self), "run": self.run._asdict(),
+                 "file_notes": [note._asdict() for note in self.file_notes],
+                 "look": list(self.provisional.values())}
+        return {name: value for name, value in found.items()
+                if value is not None}
 
 
 @dataclass
@@ -168,6 +209,16 @@ class Standing:
 def from_json(kind: Type[_Record], data: Mapping[str, Any]) -> _Record:
     return kind(**{name: data[name] for name in kind.__dataclass_fields__
                    if data.get(name) is not None})
+
+
+def as_json(person: Person, upload: Upload) -> Dict[str, Any]:
+    defaults = {**vars(Person()), **vars(Upload())}
+    found = {**vars(person), **vars(upload),
+             "attempt": upload.attempt and upload.attempt.as_json(),
+             "offered": [attempt.as_json() for attempt in upload.offered]}
+    return {"upload" if name == "digest" else name: value
+            for name, value in found.items()
+            if value != defaults[name] or name in _ALWAYS_STORED}
 
 
 def identity(person: Person) -> Dict[str, Any]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Dict, List, Sequence, Set, Tuple
 
-from ..common.notice import Notice, notice
+from ..common.notice import Names, Notice, notice
 from ..results.store import Graded
 from .identity import (Index, id_key, ids_of, label, names_of, number_of,
                        platform_of)
@@ -100,7 +100,7 @@ def pair(these: Sequence[Graded], those: Sequence[Graded], where: str
             doubts.append(notice(
                 "namesakes", "cannot tell whether {} is {} in {}; give both "
                 "labs a --roster with ids", label(one),
-                " or ".join((label(those[at]) for at in sorted(found))),
+                Names([label(those[at]) for at in sorted(found)], (), " or "),
                 where, students=[one.student]))
     return same, doubts
 

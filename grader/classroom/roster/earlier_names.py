@@ -6,26 +6,26 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
-import re
 from typing import Callable, Dict, Sequence
 
+from ..common.notice import Names, Notice
 from ..common.trouble import Trouble
 from ..results.store import Graded
 from . import enrollment
-from .drops import FORMER
 from .identity import Directory, ids_of, label, real_name
-from .people import PLAIN
+from .people import PLAIN, Roster
 
 
 def translator(results: pathlib.Path, uploads: Sequence[Graded],
-               rows: Sequence[Graded], lists: Sequence[enrollment.Kept]
-               ) -> Callable[[str], str]:
-    """Returns a function that writes a text as it is without the gradebooks.
+               rows: Sequence[Graded], lists: Sequence[Roster]
+               ) -> Callable[[object], str]:
+    """Returns a function that writes a fact as it is without the gradebooks.
     `rows` is what enrollment.with_people() makes of the other arguments."""
-    plain = [kept for kept in lists if kept.roster.kind == PLAIN]
+    plain = [roster for roster in lists if roster.kind == PLAIN]
     if len(plain) == len(lists):
         return str
-    earlier: Dict[str, str] = {_files(lists): _files(plain)}
+    earlier: Dict[str, str] = {enrollment.names(lists):
+                               enrollment.names(plain)}
     directory = Directory(rows)
     with contextlib.suppress(Trouble):  # Then no report had these lists alone.
         for row in enrollment.with_people(results, uploads, plain)[0]:
@@ -35,16 +35,13 @@ def translator(results: pathlib.Path, uploads: Sequence[Graded],
                 earlier[label(directory.row(student))] = label(row)
                 earlier[student] = row.student
     order = {text: position for position, text in enumerate(earlier)}
-    name = "|".join(map(re.escape, sorted(earlier, key=len, reverse=True)))
-    listing = re.compile(rf"(?<!\w)(?:{name})(?:; (?:{name}))*(?!\w)")
 
-    def translated(found: re.Match[str]) -> str:
-        names = sorted(re.findall(name, found[0]), key=order.__getitem__)
-        return "; ".join(earlier[text] for text in names)
+    def translated(fact: object) -> str:
+        if isinstance(fact, Notice):
+            return fact.template.format(*map(translated, fact.facts))
+        if not isinstance(fact, Names):
+            return earlier.get(str(fact), str(fact))
+        labels = sorted(fact.labels, key=lambda text: order.get(str(text), 0))
+        return fact.joint.join(map(translated, labels))
 
-    return lambda text: listing.sub(translated, text)
-
-
-def _files(lists: Sequence[enrollment.Kept]) -> str:
-    return " or ".join(kept.roster.name for kept in lists
-                       if kept.roster.name != FORMER)
+    return translated

@@ -17,8 +17,7 @@ from typing import Container, Dict, List, Sequence, Set, Tuple
 from ..common.notice import Notice, notice
 from ..common.trouble import CONFLICT, Trouble
 from ..intake import entries
-from ..intake.attempt import from_json
-from ..results import store
+from ..results import records, store
 from ..results.store import Graded
 from .across_labs import canvas_ids
 from .drops import FORMER
@@ -26,17 +25,6 @@ from .identity import (Index, bare_name, id_key, label, name_keys, named,
                        names_of, number_of, platform_of, real_name, words_of)
 from .matching import match
 from .people import TEST_STUDENT, CANVAS, MOODLE, PLAIN, Person, Roster
-
-ABSENT = "nothing was submitted"
-
-
-@dataclasses.dataclass
-class Kept:
-    """A list without Canvas's test student."""
-
-    roster: Roster
-    comma: str = ","
-    test_students: Sequence[str] = ()  # their numbers
 
 
 def is_student(person: Person) -> bool:
@@ -55,23 +43,22 @@ def _flag_test_students(rows: Sequence[Graded], numbers: Container[str]
             row.person.dropped = row.upload.is_test_student = True
 
 
-def kept(roster: Roster) -> Kept:
-    return Kept(dataclasses.replace(roster, people=list(filter(
-        is_student, roster.people))),
-        roster.sheet.comma if roster.sheet else ",",
+def without_test_student(roster: Roster) -> Roster:
+    return dataclasses.replace(
+        roster, people=list(filter(is_student, roster.people)),
         test_students=[person.number for person in roster.people
                        if not is_student(person)])
 
 
-def comma(kept: Sequence[Kept]) -> str:
-    """The cell separator of the instructor's spreadsheet program."""
-    return ";" if any(one.comma == ";" for one in kept) else ","
+def names(rosters: Sequence[Roster]) -> str:
+    return " or ".join(dict.fromkeys(roster.name for roster in rosters
+                                     if roster.name != FORMER))
 
 
 def with_people(results: pathlib.Path, graded: Sequence[Graded],
-                kept: Sequence[Kept]) -> Tuple[List[Graded], List[Notice]]:
+                rosters: Sequence[Roster]
+                ) -> Tuple[List[Graded], List[Notice]]:
     """Everyone who submitted or is on a list, and warnings."""
-    rosters = [one.roster for one in kept]
     rows = [one.copy() for one in graded]
     warnings = _flag_shared_numbers(rows)
     for roster in reversed(rosters):
@@ -108,7 +95,7 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
                 _take_times(one, found.people[one.student], roster, usual)
                 matched.append((one, found.people[one.student], roster))
     warnings += _mixed_up(rows, matched)
-    _flag_test_students(rows, {number for each in kept
+    _flag_test_students(rows, {number for each in rosters
                                for number in each.test_students})
     listed.update(row.student for row in rows if row.upload.is_test_student)
     # A table of times for Canvas needs only the work that Canvas flags.
@@ -117,10 +104,8 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
     unlisted = [one for one in rows if one.student not in listed
                 and not (has_only_times and platform_of(one) == CANVAS)]
     if rosters and unlisted:
-        names = [one.name for one in rosters if one.name != FORMER]
-        warnings.append(notice(
-            "not-listed", "not listed in {}: {}", " or ".join(names),
-            named(*unlisted)))
+        warnings.append(notice("not-listed", "not listed in {}: {}",
+                               names(rosters), named(*unlisted)))
     return sorted(rows, key=lambda one: one.student), warnings
 
 
@@ -242,8 +227,7 @@ def _take_times(one: Graded, person: Person, roster: Roster, deadline: str
     if person.attempt_times and one.upload.version:
         one.upload.attempt_times = {**one.upload.attempt_times,
                                     **person.attempt_times}
-        earlier = {str(from_json(attempt).version)
-                   for attempt in one.upload.offered}
+        earlier = {str(attempt.version) for attempt in one.upload.offered}
         usual = "" if earlier >= set(person.attempt_times) else person.when
         person = dataclasses.replace(person, when=person.attempt_times.get(
             str(one.upload.version), usual))
@@ -271,15 +255,14 @@ def _check_time(one: Graded, what: str, known: str, source: str, time: str,
 def _new_row(results: pathlib.Path, person: Person, roster: Roster,
              taken: Set[str]) -> Graded:
     """A row for a person without a submission."""
-    name = base = entries.plain("-".join(filter(None, (person.name,
-                                                       person.number))))
-    count = 1
-    while name.lower() in taken:
-        count += 1
-        name = f"{base}-{count}"
-    taken.add(name.lower())
-    return Graded.of(name, results / store.STUDENTS / name, {
-        "name": person.name, "ids": person.ids, "id": person.number,
-        "platform": roster.kind if roster.kind != PLAIN else "",
-        "absent": True, "refused": ABSENT
-    }, {"labs": [], "score": 0, "max_score": 0})
+    name = entries.unique(entries.plain(
+        "-".join(filter(None, (person.name, person.number)))), taken)
+    return absent(results / store.STUDENTS / name, records.Person(
+        person.name, id=person.number, ids=person.ids,
+        platform=roster.kind if roster.kind != PLAIN else ""))
+
+
+def absent(folder: pathlib.Path, person: records.Person) -> Graded:
+    return Graded(folder.name, folder, person, records.Upload(absent=True),
+                  records.Grading(refused="nothing was submitted"),
+                  result={"labs": [], "score": 0, "max_score": 0})

@@ -12,17 +12,17 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
-from typing import (Any, Callable, Dict, Iterator, List, Mapping, NamedTuple,
-                    Sequence, Set, Tuple)
+from typing import Dict, Iterator, List, NamedTuple, Sequence, Set, Tuple
 
 from ..intake import brightspace_names
 from ..intake.entries import Entry, plain
 from ..intake.platforms import Said
 from ..results import pending, store
+from ..results.records import Person, from_json
+from ..results.store import Graded
 from .identity import id_key, platform_of
 from .people import BRIGHTSPACE, CANVAS
 
-Facts = Mapping[str, Any]
 Key = Tuple[str, str]  # a kind of id, and the id
 _ANONYMOUS = "anon_"   # starts Canvas's ids until the names are revealed
 
@@ -33,34 +33,28 @@ class _Student(NamedTuple):
     keys: Tuple[Key, ...]    # the most reliable first
 
 
-def _students_of(name: str, facts: Facts) -> Iterator[_Student]:
-    """The submitter and the partners that a meta.json names."""
-    platform = platform_of(store.Graded.of(name, pathlib.Path(), dict(facts)))
-    for student, own in ((name, facts), *facts.get("partner_ids", {}).items()):
-        number = str(own.get("id") or "")
-        keys = [("email", text.lower()) for text in own.get("ids", ())
-                if "@" in text]
+def _students_of(row: Graded) -> Iterator[_Student]:
+    """The submitter and the partners of an upload."""
+    platform, files = platform_of(row), row.person.submission
+    partners = {name: from_json(Person, known)
+                for name, known in row.person.partner_ids.items()}
+    for student, own in ((row.student, row.person), *partners.items()):
+        number = own.id
+        keys = [("email", text.lower()) for text in own.ids if "@" in text]
         if number:
             keys.append((f"{platform} id", id_key(number)))
-        if platform == CANVAS and facts.get("serial"):
+        if platform == CANVAS and row.upload.serial:
             keys.append(("anonymous file" if number.startswith(_ANONYMOUS)
-                         else "file", str(facts["serial"])))
+                         else "file", str(row.upload.serial)))
         if platform and number:  # The stored id may be misread.
-            keys.append(("file names", str(facts.get("submission"))))
+            keys.append(("file names", files))
         elif number:
-            keys.append(("upload", f"{number} {facts.get('submission')}"))
-        if not number:
-            keys += _in_brightspace(str(facts.get("submission")))
-        if own.get("name") and not platform:
-            keys.append(("name" if number else "only name", own["name"]))
-        yield _Student(student, tuple(own.get("labels") or [student]),
-                       tuple(keys))
-
-
-def _in_brightspace(file_name: str) -> List[Key]:
-    """The id of a result that was stored under Brightspace's whole name."""
-    user = brightspace_names.user_of(file_name)
-    return [(f"{BRIGHTSPACE} id", id_key(user))] if user else []
+            keys.append(("upload", f"{number} {files}"))
+        elif user := brightspace_names.user_of(files):  # stored by that name
+            keys.append((f"{BRIGHTSPACE} id", id_key(user)))
+        if own.name and not platform:
+            keys.append(("name" if number else "only name", own.name))
+        yield _Student(student, tuple(own.labels or [student]), tuple(keys))
 
 
 # A file's id or a name identifies a student only if one side has no real id.
@@ -109,20 +103,20 @@ class KnownStudents:
 
     def __init__(self, results: pathlib.Path):
         listed = pending.listed(results)
-        metas = {path.parent.name: store.read_json(path) or {} for path
-                 in store.of_students(results, store.META)}
-        current = {name: listed.get("expected", {}).get(name)
-                   or metas.get(name, {})
-                   for name in listed.get("submissions", ())}
+        stored = {row.student: row for row in store.read_all_meta(results)}
         self._students: Dict[str, _Student] = {}
-        for name, facts in current.items():
-            for student in _students_of(name, facts):
+        for name in listed.get("submissions", ()):
+            facts = listed.get("expected", {}).get(name)
+            row = stored.pop(name, None)
+            if facts or not row:
+                row = Graded.of(name, results, facts or {})
+            for student in _students_of(row):
                 self._students.setdefault(student.name, student)
         # Each former name, and the directory that the student has now.
         self.split: Dict[str, str] = {}
-        for name in sorted(set(metas) - set(current), reverse=True,
-                           key=lambda name: metas[name].get("graded_at", "")):
-            self._add_earlier(list(_students_of(name, metas[name])))
+        for row in sorted(stored.values(), reverse=True,
+                          key=lambda row: row.grading.graded_at):
+            self._add_earlier(list(_students_of(row)))
 
     def _add_earlier(self, students: Sequence[_Student]) -> None:
         new = [student for student in students
@@ -147,19 +141,18 @@ class KnownStudents:
     def as_stored(self, entries: Sequence[Entry]) -> List[Entry]:
         """The entries, with each student under the name of the directory."""
         listed = {student.name: student for entry in entries
-                  for student in _students_of(entry.student, entry.facts())}
+                  for student in _students_of(entry.row(pathlib.Path()))}
         names = _match(
             [student for name, student in listed.items()
              if name not in self._students],
             [student for name, student in self._students.items()
              if name not in listed], True)
+        return [self._renamed(entry, names) for entry in entries]
 
+    def _renamed(self, entry: Entry, names: Dict[str, str]) -> Entry:
         def stored(name: str) -> str:
             return names.get(name, name)
 
-        return [self._renamed(entry, stored) for entry in entries]
-
-    def _renamed(self, entry: Entry, stored: Callable[[str], str]) -> Entry:
         def labelled(said: Said, label: str) -> Said:
             known = self._students.get(stored(label))
             if known is None or known.labels == (label,):

@@ -27,7 +27,6 @@ _HEADINGS = ("groupname teamname team group gruppe groupe equipe grupo equipo "
 _NO_TEAM = re.compile(r"[-–—?]*|#?n/?a|nan|none|unassigned|no (group|team)",
                       re.IGNORECASE)
 _ERROR = re.compile(r"#[A-Z/0]+[!?]")  # of a spreadsheet's formula
-_SUMMARY = re.compile(r"(grand|sub)?totals?(students|teams|groups)?|count")
 
 
 class Member(NamedTuple):
@@ -59,14 +58,15 @@ def read(path: pathlib.Path, encoding: str = ""
     teams: Dict[str, List[Member]] = {}
     is_export = "canvas_group_id" in roster.headings()
     for person in roster.people:
-        if _SUMMARY.fullmatch(columns.letters(person.name)):
+        if person.is_summary:
             continue
         team = " ".join(cells.identifier(person.row.value(column)).split())
         if _ERROR.fullmatch(team):
             raise Trouble(f"{path}, line {person.line}: the team is '{team}', "
                           "a spreadsheet's error; correct the formula")
         if team and (is_export or not _NO_TEAM.fullmatch(team)):
-            teams.setdefault(team.casefold(), []).append(Member(
+            key = team.casefold().removesuffix(".")  # as a phone may add it
+            teams.setdefault(key, []).append(Member(
                 " ".join(person.name.split()), person.ids,
                 f"{path.name}, line {person.line}", team))
     warnings = people.lost_digits(roster.warnings) + people.about_file(roster)

@@ -68,7 +68,11 @@ _EPOCH = datetime.datetime(1899, 12, 30)
 
 
 class BadTime(Exception):
-    """Why a text is not exactly one time, and how to correct it."""
+    """Why a text is not exactly one time. A second argument says how to
+    correct it."""
+
+    def __str__(self) -> str:
+        return "; ".join(self.args)
 
 
 @dataclass(frozen=True)
@@ -103,7 +107,8 @@ def read(text: str, hints: Hints = Hints()) -> Time:
     try:
         return _read(text, hints)
     except BadTime as error:
-        raise BadTime(f"cannot read the time '{text}': {error}") from None
+        raise BadTime(f"cannot read the time '{text}': {error.args[0]}",
+                      *error.args[1:]) from None
 
 
 def is_clock(text: str) -> bool:
@@ -144,7 +149,7 @@ def _normal(text: str) -> str:
 
 def _read(text: str, hints: Hints) -> Time:
     if len(text) > _MAX_LENGTH:
-        raise BadTime(f"it is too long; {_EXAMPLE}")
+        raise BadTime("it is too long", _EXAMPLE)
     serial = _SERIAL.fullmatch(text.strip())
     if serial is not None:
         return _from_serial(serial)
@@ -163,8 +168,8 @@ def _read(text: str, hints: Hints) -> Time:
     if clock is None and not zone_count:
         return day
     if clock is None:
-        raise BadTime("it has a time zone but no time of day; add one, such "
-                      "as 23:59")
+        raise BadTime("it has a time zone but no time of day",
+                      "add one, such as 23:59")
     when = datetime.datetime.combine(day, datetime.time()) + clock
     if named is not None or zones:
         return _in_zone(when, named[0] if named else zones[0])
@@ -175,7 +180,7 @@ def _from_serial(serial: "re.Match[str]") -> Time:
     when = _EPOCH + datetime.timedelta(
         int(serial[1]), round(float(f"0.{serial[2] or 0}") * 86_400))
     if when.year not in _YEARS:
-        raise BadTime(f"it is a number, not a date; {_EXAMPLE}")
+        raise BadTime("it is a number, not a date", _EXAMPLE)
     return when if serial[2] else when.date()
 
 
@@ -190,16 +195,16 @@ def _find_date(text: str) -> Tuple[Dict[str, str], str]:
                     f"{text[:found.start()]} | {text[found.end():]}"
             unknown = unknown or month
     raise BadTime((f"'{unknown}' is not a known month name" if unknown else
-                   "it has no complete date with day, month and year")
-                  + f"; {_EXAMPLE}")
+                   "it has no complete date with day, month and year"),
+                  _EXAMPLE)
 
 
 def _find_clock(text: str) -> Tuple[Optional[datetime.timedelta],
                                     Optional[datetime.tzinfo], str]:
     """The time since midnight, its UTC offset, and the remaining text."""
     if "midnight" in text:
-        raise BadTime("midnight can be the start or the end of a day; write "
-                      "00:00 or 23:59")
+        raise BadTime("midnight can be the start or the end of a day",
+                      "write 00:00 or 23:59")
     text = re.sub(r"\b(12(:00)? )?noon\b", "12:00", text)
     # Before the date, "am" is German for "on".
     half = _HALF.search(text, 2 if text.startswith("am ") else 0)
@@ -211,7 +216,7 @@ def _find_clock(text: str) -> Tuple[Optional[datetime.timedelta],
                  None)
     if found is None:
         if half is not None:
-            raise BadTime(f"'{half[0]}' has no hour; {_EXAMPLE}")
+            raise BadTime(f"'{half[0]}' has no hour", _EXAMPLE)
         return None, None, text
     hour, minute, second = (int(found.groupdict().get(name) or 0)
                             for name in ("hour", "minute", "second"))
@@ -253,7 +258,8 @@ def _in_zone(when: datetime.datetime, name: str) -> datetime.datetime:
         if reading.tzname() == name.upper():
             return reading
     raise BadTime(f"{name.upper()} is not in force on that day "
-                  f"({when.tzname()} is); correct or remove the time zone")
+                  f"({when.tzname()} is)",
+                  "correct or remove the time zone")
 
 
 def _days(date: Dict[str, str], hints: Hints) -> Days:
@@ -295,7 +301,7 @@ def _only_day(days: Days, words: List[str], hints: Hints,
     for at, word in enumerate(words):
         weekdays = calendars.weekdays(word.replace("'", "").replace("ʼ", ""))
         if at or not weekdays:
-            raise BadTime(f"unexpected '{word}'; {_EXAMPLE}")
+            raise BadTime(f"unexpected '{word}'", _EXAMPLE)
         fitting = {day: {one for one in languages
                          if day.isoweekday() in weekdays.get(one, ())}
                    for day, languages in days.items()}
@@ -310,8 +316,8 @@ def _only_day(days: Days, words: List[str], hints: Hints,
     left = sorted(day for day in days if days[day] & hints.languages) or \
         sorted(days)
     if len(left) > 1:
-        raise BadTime(f"it may be {left[0]:%d %B} or {left[1]:%d %B}; "
-                      + ("use --dates day or --dates month to say which comes "
-                         "first in a table, or "
-                         if "sign" in date else "") + _EXAMPLE)
+        raise BadTime(f"it may be {left[0]:%d %B} or {left[1]:%d %B}",
+                      ("use --dates day or --dates month to say which comes "
+                       "first in a table, or "
+                       if "sign" in date else "") + _EXAMPLE)
     return left[0]

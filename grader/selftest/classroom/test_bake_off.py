@@ -12,6 +12,7 @@ from classroom.bake_off.blame import judge, pair_of
 from classroom.bake_off.meet import Meeting
 from classroom.bake_off.quarrels import Quarrel, in_names
 from classroom.common.trouble import Trouble
+from classroom.intake.entries import Entry
 from conclave.engine.explore import Found
 
 NAMES = ["ada", "bob", "cyd", "ref"]
@@ -120,11 +121,12 @@ class Shown(unittest.TestCase):
 
 class Command(unittest.TestCase):
     def test_a_replay_names_two_authors(self):
-        known = ["ada", "a+b"]
+        known = [Entry(name, (pathlib.Path(name),)) for name in ("ada", "a+b")]
         for text, asked in (("ada+ref:7", ("ada", "ref", 7)),
                             ("a+b+ada:1", ("a+b", "ada", 1))):
             self.assertEqual(cli._asked(text, known), asked)
-        self.assertIsNone(cli._asked(None, known))
-        for text in "ada:7", "ada+tom:7", "ada+ref", "ref:x":
+        with self.assertRaisesRegex(Trouble, "no student .* 'tom'"):
+            cli._asked("ada+tom:7", known)
+        for text in "ada:7", "ada+ref", "ref:x":
             with self.assertRaisesRegex(Trouble, "A.B:SEED.*ada"):
                 cli._asked(text, known)

@@ -72,6 +72,16 @@ class Grading(WithDeadlines):
                            status=2 if is_taken else None)
                 self.assertEqual(self.finals_in(out), ["8", "10"])
 
+    def test_an_override_may_name_the_lab_by_its_deadline(self):
+        self.course(BOTH)
+        self.grade("election.a", 1)
+        for title, status in ("election.a", None), ("election.b", 2):
+            self.write("election.a-results/overrides.json", [
+                {"student": "ann", "lab": title, "score": 3, "reason": "X"}])
+            self.command("--report", "election.a-results", status=status)
+        rows = self.table("election.a-results/marks.csv", "student")
+        self.assertEqual(rows["ann"]["final"], "3")
+
     def test_each_has_its_column_and_both_share_the_slip_days(self):
         self.course(BOTH)
         book = self.write("book.csv", "Student,ID,Section,2a (1),2b (2)\n"

@@ -63,6 +63,26 @@ class Doubts(IntakeClass):
         self.assertIn("the name ann but the id of bob", said)
         self.assertEqual(self.posted(), {**EVERYONE, "ann": "", "bob": ""})
 
+    def test_a_tables_line_concerns_the_students_of_its_row(self):
+        for rows, doubted_names in (
+                ("Extra (0)\nann,0\nbob,some", ["bob"]),
+                ("Extra (0)\nann,0\nbob,0\n,2", ["cem", "dee"]),
+                ("A (0),B (0),Total\nann,0,0,5\nbob,1,-1,0", ["ann"]),
+                ("Extra (0)\nann,-1\nxyz,-1", ["bob", "cem", "dee"]),
+                ("Penalty (0)\nann,0\ncem,1", ["cem"])):
+            self.write("q.csv", f"name,{rows}\n")
+            self.do(f"{REPORT} --manual q.csv", 1)
+            self.assertEqual(
+                [name for name, cell in self.posted().items() if not cell],
+                doubted_names, rows)
+
+    def test_a_review_outlasts_the_names_that_a_gradebook_adds(self):
+        self.write("r.csv", "name\nann\nbob\ncem\nZoe\nEve\n")
+        line = "d --lab rpc --out other --roster r.csv"
+        self.review(line, self.do(line, 1))
+        self.write("book.csv", "Student,ID,Section\nann,1,A\nZoe,5,A\n")
+        self.do(f"{line} --roster book.csv")
+
     def test_a_namesake_in_another_lab_concerns_one_student(self):
         own, *others = (Graded.of(name, self.folder, {"name": "Wei Li"})
                         for name in ("a", "b", "c"))

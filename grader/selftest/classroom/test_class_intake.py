@@ -261,7 +261,7 @@ class Unpacking(Folder):
 
 class Content(Folder):
     def top(self, labs=("rpc", "election")):
-        top, _ = content.gather(self.handed, STAGES, labs, ROOT)
+        top, _, _ = content.gather(self.handed, STAGES, labs, ROOT)
         return top.relative_to(self.handed).as_posix()
 
     def test_stages_are_found_at_any_depth(self):
@@ -281,7 +281,7 @@ class Content(Folder):
             self.write(f"kit/{name}", (ROOT / name).read_text()
                        .replace("\n", "\r\n"))  # as Windows has it
         self.write("kit/handout/runtime/co.c")
-        top, notes = content.gather(self.handed, ("5-kv",), ("kv",), ROOT)
+        top, notes, _ = content.gather(self.handed, ("5-kv",), ("kv",), ROOT)
         self.assertEqual((top, notes), (self.handed / "kit" / "labs", [
             f"5-kv/ {content.AS_HANDED_OUT}",
             "kit/handout/runtime/co.c was replaced by the kit's version"]))

@@ -20,7 +20,7 @@ class Items(Results):
             self.put(f"s{number}", [one_lab("rpc", [
                 one_test("rpc/a", a, 2), one_test("rpc/b", b, 4),
                 one_test("rpc/c", c, 4)])])
-        graded = store.read_all(self.folder)
+        graded = list(store.each(self.folder))
         a, b, c = items.items(graded)
         self.assertEqual((a.difficulty, a.pass_rate, a.discrimination),
                          (1.0, 1.0, None))
@@ -36,7 +36,7 @@ class Items(Results):
         self.put("s1", [one_lab("rpc", [one_test("rpc/a", 0, 2,
                                                  "grader_error")])])
         self.put("s2", [one_lab("rpc", [one_test("rpc/a", 2, 2)])])
-        (a,) = items.items(store.read_all(self.folder))
+        (a,) = items.items(list(store.each(self.folder)))
         self.assertEqual((a.count, a.passed, a.difficulty), (1, 1, 1.0))
 
     def test_a_test_that_the_good_ones_fail_is_remarked_on(self):
@@ -45,7 +45,7 @@ class Items(Results):
             self.put(f"s{number}", [one_lab("rpc", [
                 one_test("rpc/odd", 0 if good else 2, 2),
                 one_test("rpc/b", 4 if good else 0, 4)])])
-        odd, _ = items.items(store.read_all(self.folder))
+        odd, _ = items.items(list(store.each(self.folder)))
         self.assertEqual(odd.discrimination, -1.0)
         self.assertIn("strong students fail", odd.remark)
 

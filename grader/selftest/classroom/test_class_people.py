@@ -8,7 +8,7 @@ import sys
 
 from class_results import Results, one_lab, one_test
 from classroom.common.trouble import Trouble
-from classroom.roster import enrollment, people
+from classroom.roster import people
 from paths import ROOT
 
 SLOW = 2
@@ -150,7 +150,7 @@ class InClass(Results):
         self.assertEqual({name: mark.final for name, mark in marks.items()}, {
             "Jane_Doe-4711": 8, "Li_Wu-4712": 8, "Max_Muster-4713": 6.4,
             "Nora_Null-4714": 0})
-        self.assertEqual(marks["Nora_Null-4714"].why, enrollment.ABSENT)
+        self.assertEqual(marks["Nora_Null-4714"].why, "nothing was submitted")
         said = self.close()
         self.assertIn("1 more submitted nothing", said)
         self.assertTrue((self.folder / "marks.csv").read_bytes().startswith(

@@ -134,7 +134,7 @@ class Pieces(unittest.TestCase):
             path.write_bytes(text)
         into = self.folder / f"{name}-into"
         unpack.unpack(entries.entry_of(self.folder / name), into)
-        top, notes = content.gather(into, STAGES, labs, ROOT)
+        top, notes, _ = content.gather(into, STAGES, labs, ROOT)
         self.assertFalse([note for note in notes if "\n" in note])
         given = {lab_of_file.digest(text) for text in KITS.values()}
         return {f"{path.parent.name}/{path.name}": path.read_bytes()

@@ -55,7 +55,7 @@ class Real(unittest.TestCase):
     def test_a_class_gets_what_it_deserves(self):
         # Ada, Rosa and one more have files in common: that is to be looked at.
         text = self.run_it(self.hand_in(*CHOSEN), "--twice", 1, status=1)
-        found = {one.student: one for one in store.read_all(self.out)}
+        found = {one.student: one for one in store.each(self.out)}
         self.assertEqual(sorted(found), sorted(CHOSEN), text)
         shares = {name: one.score / one.max_score
                   for name, one in found.items()}

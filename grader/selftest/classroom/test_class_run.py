@@ -85,7 +85,7 @@ class Class(unittest.TestCase):
     def results(self, out=None):
         """Everything that a grade says, without what is never the same."""
         found = {}
-        for one in store.read_all(out or self.out):
+        for one in store.each(out or self.out):
             meta = {name: value for name, value in store.read_json(one.folder / store.META).items()
                     if name not in PASSING}
             result = {**one.result, "submission": ""}  # the folder's own
@@ -273,7 +273,7 @@ class Stopped(Class):
         self.hand_in(a="good", b="good", c="good held", d="good held",
                      e="good", f="good bad")
         process = self.start()
-        self.until(lambda: len(store.read_all(self.out)) >= 2)
+        self.until(lambda: len(list(store.each(self.out))) >= 2)
         self.until(lambda: len(list(self.out.glob(
             ".work/[cd].*/made/result.json"))) == 2)
         how(process)
@@ -281,7 +281,7 @@ class Stopped(Class):
         self.assertEqual(process.returncode, status)
         if pathlib.Path("/proc").is_dir():
             self.until(lambda: not self.left())
-        done = store.read_all(self.out)
+        done = list(store.each(self.out))
         self.assertIn(len(done), (2, 3, 4))  # all but those that are held
         (self.folder / "go").touch()
         calls = self.calls()

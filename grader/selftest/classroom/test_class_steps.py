@@ -7,7 +7,7 @@ from unittest import mock
 
 from class_results import one_lab, one_test
 from classroom.grading import grading
-from classroom.results import store
+from classroom.results import steps, store
 from conclave.course import discover, tasks
 from intake_class import COURSE, IntakeClass
 from paths import ROOT
@@ -102,6 +102,17 @@ class Steps(IntakeClass):
         rows = self.table("election-steps/steps.csv", "name")
         self.assertEqual([rows[who]["status"] for who in ("cemil", "deepa")],
                          ["failing", "not started"])
+
+    def test_the_step_is_the_one_that_the_feedback_names(self):
+        first = tasks.of_lab(LAB)[0]
+        test = self.course.tests[-1]
+        name = f"election/{test.name}"
+        lab = one_lab("election", [one_test(name, 0, 1, part=test.part)])
+        route = [(task.id, "") for task in tasks.of_lab(LAB)]
+        for located, is_first in (name, True), ("election/other", False):
+            lab["next_step"] = {"name": first.name, "test": located}
+            found = steps.locate({"labs": [lab]}, route)
+            self.assertEqual(found.step == first.id, is_first)
 
     def test_a_rerun_refreshes_the_step(self):
         self.do("d --lab election", None)

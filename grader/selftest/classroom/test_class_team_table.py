@@ -2,11 +2,14 @@
 
 import os
 import pathlib
+import shutil
+import unittest
 import zipfile
 
+import test_class_attempts as platforms
 from classroom.marks import doubts
 from conclave.course import course_file
-from intake_class import COURSE, IntakeClass
+from intake_class import COURSE, SCORES, IntakeClass
 from paths import ROOT
 
 HEADER = ("name,canvas_user_id,user_id,login_id,sections,group_name,"
@@ -42,6 +45,7 @@ class TeamTable(IntakeClass):
         for table in (HEADER + ANN + BOB + CEM, HEADER + ANN + BOB + ANN,
                       HEADER + (ANN + BOB).replace("Team 1", "None"),
                       "id,team\nann,+++\nbob,+++\ncem,-\n",
+                      "id,team\nann,Owls.\nbob,owls\n",
                       "id,team\nann,1\nbob,1\ncem,2\nTotal,2\n",
                       HEADER + ANN + BOB + "Grand total:,,,2,,1,,\n",
                       "groupName,UID\nx,ann@x.edu\nx,bob@x.edu\ny,cem\n",
@@ -70,6 +74,53 @@ class TeamTable(IntakeClass):
             "extensions": {"Team 1": "2026-10-20"}})
         self.do("--report rpc-results --manual q.csv", None)
         self.assertEqual(self.grades(), ["11", "11", "5"])
+
+    def test_a_rosters_row_may_have_a_teams_name(self):
+        os.rename("d/alderann_101_7001_a.c", "d/owls_101_7001_a.c")
+        self.write("groups.csv", HEADER + ANN + BOB)
+        self.write("export.csv", "Student,ID,SIS Login ID,Section\n"
+                   "Ann Alder,101,ann,A\n")
+        self.do("d --lab rpc --roster export.csv")
+        for rows, grades in (
+                ("Team 1,2026-10-02,\n", ["8.1", "8.1", "4"]),
+                ("Owls,2026-10-03,2026-10-03\n", ["9", "9", "4"]),
+                ("Team 1,2026-10-02,\nBob Birch,,2026-10-02\n",
+                 ["8.1", "9", "4"]),
+                ("Team 1,,\n", ["9", "9", "4"]),
+                ("Cem Cedar,2026-10-02,\nTotal,1,\n", ["9", "9", "3.6"])):
+            self.write("t.csv", "name,submitted,extension\n" + rows)
+            self.do("--report rpc-results --roster t.csv", None)
+            self.assertEqual(self.grades(), grades, rows)
+
+    def test_a_team_may_be_the_partner_or_get_a_file(self):
+        self.grade(HEADER + BOB + ANN)
+        self.write("rpc-results/overrides.json", [
+            {"student": "cem", "with": "Team 1", "reason": "Joined"}])
+        self.do("--report rpc-results", None)
+        self.assertEqual(self.grades(), ["9", "9", "9"])
+        self.write("rpc-results/overrides.json", [])
+        self.code("sent.c", 6)
+        self.command("--one", "sent.c", "--student", "Team 1", "--lab", "rpc")
+        self.do("--report rpc-results", None)
+        self.assertEqual(self.grades(), ["6", "6", "4"])
+
+    @unittest.skipUnless(shutil.which("git"), "needs git")
+    def test_a_group_on_classroom_50_has_the_name_of_its_clone(self):
+        shutil.rmtree("d")
+        commit = platforms.Clones.commit(self, "ds-rpc-group-7", 1, 9)
+        self.write("d/scores.csv", SCORES + "".join(
+            f"{login},,,,,1,1,2026-10-01T10:00:00Z,"
+            f"submit/2026-10-01T10-00-00Z-{commit},,,,\n"
+            for login in ("ann", "bob")))
+        self.course("roster = r.csv")
+        self.do("d --lab rpc", None)
+        self.write("rpc-results/overrides.json", [
+            {"student": "Group 7", "total": "-1", "reason": "Style"}])
+        self.do("--report rpc-results", None)
+        self.assertEqual(self.grades(), ["8", "8", "0"])
+        self.course("roster = r.csv\npartners = group-7, cem")
+        self.do("--report rpc-results", None)
+        self.assertEqual(self.grades(), ["8", "8", "8"])
 
     def test_a_teams_page_has_the_points_that_its_members_share(self):
         self.grade(HEADER + ANN + BOB)

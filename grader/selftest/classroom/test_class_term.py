@@ -181,7 +181,7 @@ class Term(Results):
                       "whitespace and comments", self.report(status=1))
         given = self.folder / "given.c"
         given.write_text(code)
-        graded = store.read_all(self.folder)
+        graded = list(store.each(self.folder))
         self.assertNotIn(("1-rpc/own.c",), [
             twin.names for twin in similarity.find(graded, [given])])
 

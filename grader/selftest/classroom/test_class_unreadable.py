@@ -16,11 +16,10 @@ SLOW = 4
 
 class Source(unittest.TestCase):
     def test_no_check_of_results_hides_a_permission_error(self):
-        for package in "results", "marks", "reports", "ledger", "gradebooks":
-            for path in (ROOT / "grader/classroom" / package).glob("*.py"):
-                self.assertEqual(re.findall(
-                    r".*\.(?:exists|is_dir|is_file)\(\)", path.read_text()),
-                    [], f"{path} must use basics.on_disk")
+        for path in (ROOT / "grader/classroom").rglob("*.py"):
+            self.assertEqual(re.findall(  # A member is in a zip file.
+                r".*(?<!member)\.(?:exists|is_dir|is_file)\(\)",
+                path.read_text()), [], f"{path} must use basics.on_disk")
 
 
 class Unreadable(Server):

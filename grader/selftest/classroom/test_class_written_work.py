@@ -429,7 +429,7 @@ class Unchanged(Uploads):
 
         def grade_all(_options, _chosen, found, bench):
             for entry in found:
-                if not one._up_to_date(bench, entry):
+                if not one.up_to_date(bench, entry):
                     names.append(entry.student)
                     one.grade_one(bench, entry)
             return []

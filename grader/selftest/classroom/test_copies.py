@@ -132,7 +132,7 @@ class AmongStudents(Results):
                 code = "".join(common + own)
                 code += "".join(invented(rng, name != min(group)))
                 works[name] = near_copies.Work.of(
-                    "2-election", {name: disguised(code, rng)}, False)
+                    "2-election", {name: disguised(code, rng)}.copy, False)
         with mock.patch.object(copies, "matches",
                                wraps=copies.matches) as compare:
             found = near_copies.clusters(works)
@@ -162,7 +162,7 @@ class AmongStudents(Results):
         for lengths in (6, 12), (12, 6):
             self.assertTrue(near_copies.clusters({
                 name: near_copies.Work.of(
-                    "2-election", {"a.c": "".join(code[:length])}, False)
+                    "2-election", {"a.c": "".join(code[:length])}.copy, False)
                 for name, length in zip("ab", lengths)}), lengths)
 
     def test_only_a_long_copy_may_lack_a_tenth_of_the_original(self):
@@ -171,7 +171,7 @@ class AmongStudents(Results):
             common = invented(rng, length)
             found = near_copies.clusters({
                 name: near_copies.Work.of("2-election", {"a.c": "".join(
-                    common + invented(rng, length // 9))}, False)
+                    common + invented(rng, length // 9))}.copy, False)
                 for name in "ab"})
             self.assertEqual(bool(found), length == 27)
 
@@ -202,5 +202,5 @@ class AmongStudents(Results):
                             f"copy{at}": disguised(code, rng)})
         shutil.rmtree(self.folder / "students", ignore_errors=True)
         self.submit(sources)
-        twins = similarity.find(store.read_all(self.folder), [])
+        twins = similarity.find(list(store.each(self.folder)), [])
         return {name for twin in twins for name in twin.folders}

@@ -60,7 +60,7 @@ class Downloads(unittest.TestCase):
         into = self.folder / f"into-{entry.student}"
         try:
             unpack.unpack(entry, into)
-            top, notes = content.gather(into, STAGES, ("rpc", "election"),
+            top, notes, _ = content.gather(into, STAGES, ("rpc", "election"),
                                         ROOT)
         except unpack.Refused as error:
             return str(error)
@@ -135,7 +135,7 @@ class Gathered(unittest.TestCase):
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(text if isinstance(text, bytes)
                              else text.encode())
-        top, notes = content.gather(self.folder, STAGES, labs, ROOT)
+        top, notes, _ = content.gather(self.folder, STAGES, labs, ROOT)
         return top.relative_to(self.folder).as_posix(), notes
 
     def test_a_copy_counts_once_and_skeletons_do_not_count(self):

@@ -50,9 +50,10 @@ class InstantClass(Results):
                                      entry.attempt.id) / "a.c"
                     if entry.attempt else entry.paths[0]).read_bytes()
             work = hashlib.sha1(text).hexdigest()
-            labs = [
-                self.result_of(lab, text, options.out) for lab in bench.labs]
-            students, facts = options.out / "students", bench.facts(entry)
+            labs = [self.result_of(lab, text, options.out)
+                    for lab in bench.wanted.labs]
+            students = options.out / "students"
+            facts = bench.row(entry).facts()
             shutil.rmtree(students / entry.student, True)
             self.put(facts.pop("student"), labs, students, **facts,
                      score=labs[0]["score"], sha256=work, work=work,

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any, List, NamedTuple, Optional, Sequence, Tuple
 
-from ..results.records import Upload
-
 # Where an attempt's files are, and what its id is then.
 DOWNLOAD = "download"  # the newest upload; its file names, joined by "/"
 FILES = "files"        # other files of the download; their names, likewise
@@ -55,19 +53,8 @@ class Attempt(NamedTuple):
             values.pop()
         return values
 
-
-def from_json(values: Sequence[Any]) -> Attempt:
-    attempt = Attempt(*values)
-    return attempt._replace(authors=tuple(attempt.authors),
-                            digests=tuple(attempt.digests),
-                            last_of=tuple(attempt.last_of),
-                            listed_for=tuple(attempt.listed_for))
-
-
-def graded_in(upload: Upload) -> Optional[Attempt]:
-    """The attempt of a result; None if that is the download as it is."""
-    return from_json(upload.attempt) if upload.attempt else None
-
-
-def is_plain_clone(upload: Upload) -> bool:
-    return any(kind == COMMIT for kind, *_ in upload.offered[:1])
+    @classmethod
+    def from_json(cls, values: Sequence[Any]) -> Attempt:
+        fields: List[Any] = [tuple(value) if isinstance(value, list) else value
+                             for value in values]
+        return cls(*fields)
