@@ -89,6 +89,7 @@ class Modes(InOpenDirectory):
             subprocess.check_call(["git", *command.split()], cwd=kit.parent)
         self.assertEqual(git.history_of(kit, "solution").resolve(),
                          kit.with_name(".git"))
+        self.assertIsNone(git.history_of(kit, "untracked"))
         with mock.patch.object(packing, "ROOT", kit), \
                 mock.patch.object(packing.kit, "number", lambda _: "1.0"), \
                 contextlib.redirect_stdout(io.StringIO()), \

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+from unittest import mock
 
 from conclave.processes import (cpu_time, process, reaper, safe_file, sandbox,
                                 sandbox_ports, sandbox_probe)
@@ -314,6 +315,15 @@ class Levels(unittest.TestCase):
         self.assertEqual(sandbox_probe._try(level, ROOT, kernel), "")
         self.assertIn("could write to a read-only", sandbox_probe._try(
             level, ROOT, sandbox_probe.Kernel(1, self.kernel.filters)))
+
+    def test_the_probe_names_a_closed_directory_and_a_node_that_fails(self):
+        (level,) = sandbox_probe._candidates("limits", self.confine, self.kernel)
+        kit = self.folder / "closed"
+        kit.mkdir(mode=0o700)
+        for runs, reason in (([(13, "status 13")], "other users cannot enter"),
+                             ([(0, ""), (1, "status 1")], "status 1")):
+            with mock.patch.object(sandbox_probe, "_run", side_effect=runs):
+                self.assertIn(reason, sandbox_probe._try(level, kit, self.kernel))
 
     def test_every_grade_has_a_user_of_its_own(self):
         if os.geteuid() != 0:
