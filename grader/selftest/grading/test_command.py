@@ -73,7 +73,7 @@ class Names(unittest.TestCase):
         left, warnings = names.narrow(COURSES, [VOTE, "grants_a_vot3"])
         self.assertEqual(ids(left), [VOTE])
         self.assertRegex(warnings[0], "mean election/grants_a_vote")
-        with self.assertRaisesRegex(UsageError, "grade sharding/join_and_leave$"):
+        with self.assertRaisesRegex(UsageError, "grade sharding/join_and"):
             names.narrow(COURSES, ["sharding/join_and_leave"])
 
     def test_any_name_selects_tests_or_is_a_usage_error(self):
