@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import math
-from typing import List, Optional, Tuple
+from typing import List, Optional
 
 from conclave.demo.conditions import (
     Entry, State, among, committed, later_term, load_was_intact, logs_match,
-    nobody_serves, not_printed, on_majority, parted, printed, refuses_read, role,
+    nobody_serves, not_replied, on_majority, parted, replied, refuses_read, role,
     same_term, serves, uncommitted, write_latency)
-from conclave.demo.lab import Column, LabDemo, Requirement, Step, Story
+from conclave.demo.lab import Column, Effect, LabDemo, Requirement, Step, Story
 from conclave_lab_5_kv.messages import entry_commands
 
 _MOST_SHOWN = 16                 # commands of an entry
 _SIGNS = {"SET": "=", "INCRBY": "+="}
 _NAMES = {"a new session": "session", "a timestamp": "time"}
 _WRITES = "SET", "DEL", "INCRBY", "APPEND", "CAS", "EXPIRE"
+_HARMLESS = "GET", "MGET", "EXISTS", "TTL", "DBSIZE", *_NAMES
 
 _SET_WITH = r"set \S+ \S+ (\S+ )*"
 _REQUIREMENTS = [
@@ -37,17 +38,19 @@ _REQUIREMENTS = [
 ]
 
 
-def entry(data: bytes) -> List[Tuple[str, str]]:
-    """An entry's commands, and the key that each one writes. Data that is cut
-    off gives those that are whole."""
-    found: List[Tuple[str, str]] = []
+def entry(data: bytes) -> List[Effect]:
+    """An entry's commands. Data that is cut off gives those that are whole."""
+    found = []
     for name, names, fields in entry_commands(data)[:_MOST_SHOWN]:
         keys = [key.decode(errors="replace") or "''" for key in names]
         rest = fields["value"].decode(errors="replace") if "value" in fields \
             else str(fields.get("amount", ""))
         words = f"{keys[0]} {_SIGNS[name]} {rest}" if name in _SIGNS and keys else " ".join(
             filter(None, (_NAMES.get(name, name.lower()), *keys[:4], rest)))
-        found.append((words, keys[0] if keys and name in _WRITES else ""))
+        found.append(Effect(
+            words, keys[0] if keys and name in _WRITES else "",
+            tuple(key.decode(errors="replace") for key in names),
+            rest if name == "SET" else None, name in _HARMLESS))
     return found
 
 
@@ -82,21 +85,21 @@ _CUT_OFF = Story("A leader is cut off", [
     Step("set fruit apple",
          "Node {leader} is the leader. Every write goes into its log, and is "
          "committed once a majority has stored it.",
-         [printed("OK"), serves("leader"), logs_match("all")]),
+         [replied(b"OK"), serves("leader"), logs_match("all")]),
     Step("partition {leader}; @{leader} set fruit pear &",
          "Node {leader} was cut off, and accepted a write of pear before it "
          "noticed. The entry is in its log only, so the client gets no OK.",
-         [parted("leader"), uncommitted("fruit = pear", "leader"), not_printed("OK")]),
+         [parted("leader"), uncommitted("fruit = pear", "leader"), not_replied(b"OK")]),
     Step("wait",
          "The others heard no leader, and elected node {new} in a later term. "
          "Node {leader} cannot commit pear. After a while without a majority, it "
          "steps down by raising its own term.",
          [serves("new"), later_term("new", "first_term"),
-          uncommitted("fruit = pear", "leader"), not_printed("OK")]),
+          uncommitted("fruit = pear", "leader"), not_replied(b"OK")]),
     Step("set fruit kiwi",
          "The new leader sets the fruit to kiwi. A majority has stored the "
          "entry, so it is committed.",
-         [printed("OK"), committed("fruit = kiwi", "new"),
+         [replied(b"OK"), committed("fruit = kiwi", "new"),
           on_majority("fruit = kiwi")]),
     Step("heal",
          "The network has healed. Node {leader} follows the new leader, which "
@@ -105,13 +108,13 @@ _CUT_OFF = Story("A leader is cut off", [
           logs_match("all")]),
     Step("get fruit",
          "The fruit is kiwi. Pear was never acknowledged, so no client has "
-         "lost a write.", [printed('"kiwi"')]),
+         "lost a write.", [replied(b"kiwi")]),
 ])
 
 _HALVES = Story("Two halves", [
     Step("set fruit apple",
          "Three of five nodes are a majority. Any two majorities have a node "
-         "in common.", [printed("OK"), logs_match("all")]),
+         "in common.", [replied(b"OK"), logs_match("all")]),
     Step("partition {leader} {a} | {b} {c} {d}",
          "The network is partitioned. The old leader, node {leader}, reaches "
          "only node {a}: two of five.", [parted("leader a")]),
@@ -120,7 +123,7 @@ _HALVES = Story("Two halves", [
          "has won the election.",
          [serves("new"), among("new", "b c d")]),
     Step("set fruit kiwi", "The majority side still accepts writes.",
-         [printed("OK"), committed("fruit = kiwi", "b c d")]),
+         [replied(b"OK"), committed("fruit = kiwi", "b c d")]),
     Step("@{leader} get fruit",
          "The minority side cannot serve even a read, because it cannot know "
          "what the majority has written. The store stays linearizable, and gives "
@@ -136,7 +139,7 @@ _HALVES = Story("Two halves", [
          "elected node {new}.", [serves("new"), among("new", "b c d")]),
     Step("get fruit",
          "The committed write is still there. Only a node that had it could "
-         "win the election.", [printed('"kiwi"')]),
+         "win the election.", [replied(b"kiwi")]),
     Step("restart down",
          "The crashed node is back, and has received the entries that it "
          "missed.", [logs_match("all"), same_term("all")]),
@@ -146,7 +149,7 @@ _FIGURE_8 = Story("Figure 8", [
     Step("set fruit fig",
          "Figure 8 of the Raft paper shows that an entry on a majority is not "
          "always committed. Watch the logs on the right.",
-         [printed("OK"), serves("leader"), logs_match("all")]),
+         [replied(b"OK"), serves("leader"), logs_match("all")]),
     Step("withhold {b} {c} {d} AppendEntries; pause {b} {c} {d}; "
          "partition {leader} {a} | {b} {c} {d}; @{leader} set fruit apple &",
          "As leader, node {leader} appended apple. Only node {a} received it. "
@@ -174,7 +177,7 @@ _FIGURE_8 = Story("Figure 8", [
     Step("get fruit",
          "Node {new} also appended a no-op of its own term. Once a majority "
          "had that, node {rival} could no longer win, and apple was committed.",
-         [printed('"apple"'), _ends_with_own_no_op]),
+         [replied(b"apple"), _ends_with_own_no_op]),
     Step("restart {rival}",
          "Node {rival} is back, and its entry has been replaced. That entry "
          "was never committed.",

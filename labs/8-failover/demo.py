@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, List, Mapping, Sequence
 
-from conclave.demo.conditions import (Condition, State, later_term, parted, printed, reads,
+from conclave.demo.conditions import (Condition, State, later_term, parted, replied, reads,
                                       refuses_read, role, same_term, shown_in_tables)
 from conclave.demo.lab import Column, LabDemo, Step, Story
 from conclave.demo.overview import Bar, NodeReport, Overview, Panel, Tag, Timeline
@@ -119,7 +119,7 @@ _EMPTY = Story("The primary crashes, and returns empty", [
     Step("set fruit apple",
          "Node {leader} is the primary. It replies once every member of the "
          "group has the new value.",
-         [printed("OK"), role("leader", "primary"), _all_have_joined]),
+         [replied(b"OK"), role("leader", "primary"), _all_have_joined]),
     Step("kill {leader}",
          "Node {leader} has crashed. A backup that no longer hears from it "
          "reports it to the monitor, node 1.",
@@ -129,7 +129,7 @@ _EMPTY = Story("The primary crashes, and returns empty", [
          "primary.", [role("new", "primary"), later_term("new", "first_term")]),
     Step("get fruit",
          "The fruit is still apple, because every member had each "
-         "acknowledged write.", [printed('"apple"')]),
+         "acknowledged write.", [replied(b"apple")]),
     Step("restart {leader}",
          "Node {leader} is back. Its state was only in memory, so it has "
          "joined as a new backup and received a copy of the state.",
@@ -138,14 +138,14 @@ _EMPTY = Story("The primary crashes, and returns empty", [
 
 _WRONG = Story("A false suspicion", [
     Step("set fruit apple", "Node {leader} is the primary.",
-         [printed("OK"), role("leader", "primary"), _all_have_joined]),
+         [replied(b"OK"), role("leader", "primary"), _all_have_joined]),
     Step("partition {leader}",
          "Node {leader} is cut off. The other nodes cannot tell that from a "
          "crash.", [parted("leader")]),
     Step("wait", "It was reported as failed, and node {new} is the primary.",
          [role("new", "primary"), later_term("new", "first_term")]),
     Step("set fruit kiwi", "The others accept writes without it.",
-         [printed("OK")]),
+         [replied(b"OK")]),
     Step("@{leader} get fruit",
          "Node {leader} has missed that write, and does not answer from its own "
          "stale state.", [refuses_read("leader")]),

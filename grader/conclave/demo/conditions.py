@@ -9,11 +9,11 @@ A text such as "colour = blue" matches only log entries of the current story.
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field
 from typing import (TYPE_CHECKING, Any, Callable, Dict, List, Mapping,
                     Sequence, Set, Tuple)
 
+from ..common.resp import RespError
 from . import observations as seen
 from .overview import Overview
 
@@ -56,6 +56,7 @@ class State:
     overview: Overview = field(default_factory=Overview)
     # The part of the output that nodes have sent, with the command of each.
     replies: Sequence[Tuple[str, str]] = ()
+    values: Sequence[Any] = ()        # those replies, as RESP decodes them
     requests: Sequence[Request] = ()  # the latest, including the viewer's
     was_load_intact: bool = False     # it has read all its writes back
 
@@ -93,21 +94,32 @@ def observed_as(describe: Callable[[State], str],
     return _Observing(describe, holds)
 
 
-def printed(pattern: str, times: int = 1) -> Condition:
-    """So many lines that the step printed start with a regular expression."""
-    return _Observing(seen.output, lambda state: len(re.findall(
-        f"^(?:{pattern})", state.output, re.MULTILINE)) >= times)
+def replied(wanted: Any, times: int = 1) -> Condition:
+    """So many of the step's commands got this reply, such as b"OK" or [1, 2],
+    or one that the function `wanted` accepts."""
+    accepts = wanted if callable(wanted) else lambda reply: reply == wanted
+    return _Observing(
+        seen.output, lambda state: sum(map(accepts, state.values)) >= times)
 
 
-def not_printed(pattern: str) -> Condition:
-    return _Observing(seen.output, lambda state: not printed(pattern)(state))
+def not_replied(wanted: Any) -> Condition:
+    return _Observing(seen.output, lambda state: not replied(wanted)(state))
+
+
+def failed_with(code: str) -> Condition:
+    return replied(lambda reply: isinstance(reply, RespError)
+                   and reply.split(" ")[0] == code)
+
+
+def is_value(reply: Any) -> bool:
+    """Whether a read got a value, or learned that there is none."""
+    return reply is None or isinstance(reply, bytes) and reply != b"OK"
 
 
 def reads(value: str) -> Condition:
     """The step has read this value, and never another one."""
-    right, wrong = printed(f'"{value}"'), printed(rf'"(?!{value}")|\(nil\)')
-    return _Observing(
-        seen.output, lambda state: right(state) and not wrong(state))
+    return _Observing(seen.output, lambda state: set(
+        filter(is_value, state.values)) == {value.encode()})
 
 
 def refuses_read(name: str) -> Condition:

@@ -23,7 +23,7 @@ from ..observed.frames import Frame, Method
 from ..observed.record import APPLY, Act, Violation
 from .client import Request
 from .cluster import DemoCluster, group_of
-from .lab import LabDemo
+from .lab import Effect, LabDemo
 from .load import PREFIX
 from .words import shown
 
@@ -50,18 +50,15 @@ class Write:
     words: List[str]
     # The writes of each entry that may have written its key while it was in
     # flight. The first `earlier` ones preceded any attempt that took effect.
-    entries: List[Optional[List[str]]] = field(default_factory=list)
+    entries: List[Optional[List[Effect]]] = field(default_factory=list)
     earlier: int = 0
     value: Optional[bytes] = None  # that it left
     may_expire: bool = False  # it has kept any expiry time of its key
 
 
-def _may_write(texts: Optional[Iterable[str]], key: str) -> bool:
-    # A long command's text may omit some of its keys, and any text may omit
-    # the empty key.
-    return texts is None or any(
-        not key or f" {key} " in f" {text} " or text.count(" ") > 3
-        for text in texts
+def _may_write(writes: Optional[Iterable[Effect]], key: str) -> bool:
+    return writes is None or any(
+        not write.keys or key in write.keys for write in writes
     )
 
 
@@ -71,19 +68,19 @@ class TypedWrites:
     def __init__(self) -> None:
         self.latest: Dict[str, Write] = {}
         self.in_flight: List[Write] = []
-        # The texts of all writes in the log; None once some are unknown.
-        self._texts: Optional[Set[str]] = set()
+        # All writes in the log; None once some are unknown.
+        self._known: Optional[Set[Effect]] = set()
 
     def begin(self, words: List[str]) -> Write:
         key = words[1]
         if key in self.latest:
             may_expire = self.latest[key].may_expire
         else:
-            may_expire = _may_write(self._texts, key)
+            may_expire = _may_write(self._known, key)
         self.in_flight.append(Write(words, may_expire=may_expire))
         return self.in_flight[-1]
 
-    def applied(self, writes: Optional[List[str]]) -> None:
+    def applied(self, writes: Optional[List[Effect]]) -> None:
         """Takes an entry's writing commands; None if they are unknown."""
         for key in list(self.latest):
             if _may_write(writes, key):
@@ -91,11 +88,11 @@ class TypedWrites:
         for write in self.in_flight:
             if _may_write(writes, write.words[1]):
                 write.entries.append(writes)
-        texts = self._texts
-        if writes is None or texts is None or len(texts) > _MAX_KEYS:
-            self._texts = None
+        known = self._known
+        if writes is None or known is None or len(known) > _MAX_KEYS:
+            self._known = None
         else:
-            texts.update(writes)
+            known.update(writes)
 
     def end(self, write: Write, reply: Any) -> None:
         self.in_flight.remove(write)
@@ -222,16 +219,17 @@ class Safety:
             not act.size or self._demo.keeps_keys(act.head, act.size)
         ):
             return
-        commands = self._demo.entry(act.head) if unseen <= _MAX_UNSEEN else []
-        harmless = "SESSION", "TIME", *self._demo.reads
+        is_near = unseen <= _MAX_UNSEEN
+        commands = self._demo.effects(act.head) if is_near else []
         is_known = act.size == len(act.head) and all(
-            key or text.partition(" ")[0].upper() in harmless
-            for text, key in commands
+            command.key or command.is_harmless for command in commands
         )
-        writes = [text for text, key in commands if key]
+        writes = [command for command in commands if command.key]
         self._typed.applied(writes if commands and is_known else None)
         # The load's own entries start with a read.
-        if not commands or commands[0][1] and PREFIX in commands[0][0]:
+        if not commands or commands[0].key and any(
+            PREFIX in key for key in commands[0].keys
+        ):
             self.is_load_disturbed = True
 
     def begin_load(self) -> None:

@@ -62,12 +62,14 @@ def _kind(frame: Frame) -> Tuple[Any, ...]:
 
 def describe(frame: Frame) -> str:
     """One frame in words: "1 -> 2  REQUEST RequestVote call 7: term 3, ..."."""
-    name = method_name(frame.method)
-    if frame.type in ("PING", "PONG"):
-        name = ""
+    return f"{frame.frm} -> {frame.to}  {contents(frame)}"
+
+
+def contents(frame: Frame) -> str:
+    """The same, without its ends."""
+    name = "" if frame.type in ("PING", "PONG") else f"{method_name(frame.method)} "
     fields = _fields(frame)
-    text = (f"{frame.frm} -> {frame.to}  {frame.type:<7} {name} "
-            f"call {frame.call_id}").replace("  call", " call")
+    text = f"{frame.type:<7} {name}call {frame.call_id}"
     return text + (f": {fields}" if fields else "") + _fate(frame)
 
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from typing import Dict, NamedTuple, Sequence, Tuple
 
-from ..observed.frames import OUTCOMES, Frame, field_texts
+from ..observed.frames import OUTCOMES, Frame, field_texts, own_label
 from ..observed.named_messages import name_of
 
 _MAX_VALUE = 8  # characters of a value in a label
+_MAX_LABEL = 12  # characters of a description that is shown whole
 _MAX_TEXT = 40  # bytes of a field that is shown as text
 # The labels of replies that say no, and what to call such a reply.
 NEGATIVE = {"refused": "a refusal", "rejected": "a rejection"}
@@ -87,7 +88,7 @@ class Message(NamedTuple):
                 "AppendEntries": "heartbeat",
                 "AppendReply": "ok" if fields.get("success") else "rejected",
                 "InstallSnapshot": "snapshot", "SnapshotReply": "reply",
-                }.get(self.kind) or self._lab_label()
+                }.get(self.kind) or own_label(self.frame) or self._lab_label()
 
     def _lab_label(self) -> str:
         """The lab's own description in short, or else the last field."""
@@ -95,9 +96,10 @@ class Message(NamedTuple):
         if texts.pop("view", ""):  # Like a term, it does not tell the purpose.
             return self.kind if self.is_request else "reply"
         for text in filter(None, texts.values()):
-            start = re.match(r"[A-Za-z]+( [a-z]+(?=$|,| \())?", text)
-            if start:
-                return start[0] + "".join(re.findall(r": [a-z]+$", text))
+            if text[0].isalpha():
+                words = text.split()
+                return text if len(words) <= 2 and len(text) <= _MAX_LABEL \
+                    else words[0].rstrip(",;:")
         body = self._body()
         body.pop("client", "")
         sequence = body.pop("sequence", "")

@@ -67,7 +67,7 @@ class Inspector:
                 term not in log for log in self._c.spec.logs.values()) else ""
         if self._profile.has_ledger:
             return written_value(data)
-        return ", ".join(text for text, _ in self._profile.demo.entry(data))
+        return ", ".join(one.text for one in self._profile.demo.effects(data))
 
     async def status(self, node: int) -> Dict[str, str]:
         """A node's role, and the values of the lab's columns."""

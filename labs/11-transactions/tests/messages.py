@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, Optional, Tuple
 
-from conclave import Message, Reader
+from conclave import Frame, Message, Reader
 from conclave_lab_5_kv.messages import answers_text, commands_text
 from conclave_lab_10_sharding import messages
 
@@ -14,6 +14,7 @@ _FORMAT = 4
 _PREPARE_IN_LANE = 4    # an act
 _OVERDRAFT = 8          # a bit of a Prepare's act
 _YES, _REFUSED, _LOCKED, _OLD, _QUEUED = range(5)
+_VOTES = {_YES: "yes", _REFUSED: "refused", _LOCKED: "locked", _OLD: "old"}
 
 
 class Step(NamedTuple):
@@ -69,7 +70,7 @@ def _answer_text(entry: bytes, answer: bytes) -> str:
             "committed" if reader.number("u8") else "aborted"
     vote = reader.number("u8")
     if vote in (_YES, _REFUSED):
-        return (f"votes {'yes' if vote == _YES else 'refused'} "
+        return (f"votes {_VOTES[vote]} "
                 f"({answers_text(reader.value('rest'))})")
     if vote not in (_LOCKED, _OLD):
         return "queued" if vote == _QUEUED else f"unknown vote {vote}"
@@ -78,10 +79,24 @@ def _answer_text(entry: bytes, answer: bytes) -> str:
         else f"votes old ({other} has ended)"
 
 
+def _label(frame: Frame) -> str:
+    """A decision or a vote, which the first word of its text does not show."""
+    request, reply = frame.request or frame, frame.msg or {}
+    step = step_of((request.msg or {}).get("entry", b""))
+    if step is None or reply.get("proposed"):
+        return ""
+    if frame is request and step.act == END and step.rest:
+        return f"End: {'commit' if step.rest[0] else 'abort'}"
+    if frame is request or step.act != PREPARE:
+        return ""
+    is_served, vote = reply["answer"][:2]
+    return f"votes {_VOTES[vote]}" if is_served and vote in _VOTES else ""
+
+
 PROPOSE = Message(messages.PROPOSE, messages.PROPOSE.name,
                   messages.PROPOSE.request, messages.PROPOSE.reply,
                   in_words={"entry": entry_text},
-                  reply_text=messages.reply_text_with(_answer_text))
+                  reply_text=messages.reply_text_with(_answer_text), label=_label)
 
 INQUIRE = Message(97, "Inquire",
                   request=[("counter", "u64"), ("writer", "u64"), ("forward", "u8")],

@@ -14,8 +14,8 @@ import random
 from typing import Any, Callable, List, NamedTuple, Sequence
 
 from conclave import BadBytes, Reader
-from conclave_lab_5_kv.messages import (Command, answers_text, commands_of,
-                                        commands_text)
+from conclave_lab_5_kv.messages import (NO_SESSION, Command, answers_of,
+                                        commands_of, commands_text)
 
 from ._clerks import (AVAILABLE_MS, LIMIT_MS, NO_NODE, Call, Clerk, options,
                       reply_text)
@@ -116,7 +116,8 @@ class Disturbance:
                 with contextlib.suppress(BadBytes):
                     if reader.number("i32") == 0:
                         answers = reader.fields(CLERK.reply)["answers"]
-                        if "no such session" in answers_text(answers):
+                        if any(kind == NO_SESSION
+                               for kind, _, _ in answers_of(answers)):
                             return True
         return False
 

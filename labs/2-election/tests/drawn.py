@@ -43,12 +43,13 @@ class Model:
 
     # What happens to it
 
-    def restart_timer(self, since_ms: float, why: str) -> None:
+    def restart_timer(self, since_ms: float, why: str,
+                      by_leader: bool = False) -> None:
         """That was at some time from since_ms to now."""
         self.from_ms = since_ms + TIMES["election_min_ms"] - SLACK_MS
         self.until_ms = (self.c.now_ms() + TIMES["election_max_ms"]
                          + SLACK_MS)
-        self.since_ms, self.why = since_ms, why
+        self.since_ms, self.why, self.by_leader = since_ms, why, by_leader
         self.since = len(self.c.frames)
 
     def enter(self, term: int) -> None:
@@ -121,7 +122,7 @@ class Model:
         if term == self.term:
             self.restart_timer(since_ms,
                                "it received a heartbeat from the leader, node "
-                               f"{leader}")
+                               f"{leader}", by_leader=True)
             self.yielded.setdefault(term, self.c.now_ms())
             self.has_just_voted = False
 
@@ -234,7 +235,7 @@ class Model:
                               "Do not restart the timer when you refuse a "
                               "vote or lose an election. A new term alone "
                               "does not restart a follower's timer.")
-        if "lead" in self.why:
+        if self.by_leader:
             self.waits_ms.append(at_ms - self.since_ms)
         said = msg["term"], msg["last_log_index"], msg["last_log_term"]
         self.c.check(said == (self.term + 1, len(LOG), LOG[-1]),

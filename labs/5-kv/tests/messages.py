@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, NamedTuple, Tuple
+from typing import Any, Dict, Iterator, List, NamedTuple, Tuple
 
 from conclave import BadBytes, Reader, short
 
@@ -15,7 +15,7 @@ _OPS = {1: "GET", 2: "MGET", 3: "EXISTS", 4: "TTL", 5: "DBSIZE", 16: "SET",
 _FIELDS = [(1, "session", "u64"), (1, "sequence", "u64"),
            (2, "expires_in_ms", "u64"), (4, "version", "u64"),
            (8, "amount", "i64"), (16, "value", "span")]
-_NUMBER, _VALUE, _VALUES = 2, 3, 4  # enum kv_kind
+_NUMBER, _VALUE, _VALUES, NO_SESSION = 2, 3, 4, 8  # enum kv_kind
 _KINDS = {0: "OK", 1: "nil", 5: "wrong version", 6: "not a number",
           7: "too long", 8: "no such session", 9: "old sequence",
           10: "left out", 11: "too much", 12: "not served here",
@@ -72,20 +72,24 @@ def commands_text(data: bytes) -> str:
     return _joined([*map(str, commands), *(["..."] if is_cut else [])])
 
 
-def answers_text(data: bytes) -> str:
-    """The state machine's answers: 'OK; "new"; 7'."""
+def answers_of(data: bytes) -> Iterator[Tuple[int, int, bytes]]:
+    """The kind, the number and the value of each answer."""
     reader = Reader(data)
-    texts: List[str] = []
     while not reader.ended:
         kind, number = reader.number("u8"), reader.number("i64")
         reader.number("u64")  # the version
         value = reader.value("span")
         reader.number("u32")  # how many values follow
-        if kind != _VALUES:
-            texts.append(str(number) if kind == _NUMBER else
-                         f'"{short(value)}"' if kind == _VALUE else
-                         _KINDS.get(kind, f"answer {kind}"))
-    return _joined(texts)
+        yield kind, number, value
+
+
+def answers_text(data: bytes) -> str:
+    """The state machine's answers: 'OK; "new"; 7'."""
+    return _joined([str(number) if kind == _NUMBER else
+                    f'"{short(value)}"' if kind == _VALUE else
+                    _KINDS.get(kind, f"answer {kind}")
+                    for kind, number, value in answers_of(data)
+                    if kind != _VALUES])
 
 
 def _joined(texts: List[str]) -> str:
