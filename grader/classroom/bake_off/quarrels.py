@@ -3,7 +3,6 @@ its frames, and the words that show it again."""
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field, replace
 from typing import List, Mapping, Sequence
 
@@ -11,7 +10,7 @@ from conclave.common.failure import GraderError
 from conclave.engine import explore, sim_replay
 from conclave.engine.trial import blank
 from conclave.observed.frames import Frame
-from conclave.observed.listing import describe
+from conclave.observed.listing import contents
 
 from .authors import REFERENCE
 from .blame import Blame
@@ -19,7 +18,6 @@ from .meet import Meeting, Pair
 
 MOST_TOLD = 20     # quarrels that are explained
 _MOST_FRAMES = 3   # of one
-_ENDS = re.compile(r"\b(\d+) -> (\d+)\b")
 
 
 @dataclass
@@ -70,7 +68,7 @@ def _telling(meetings: Sequence[Meeting], culprit: str) -> Meeting:
 def _quarrel(culprit: str, others: List[str], meeting: Meeting, command: str
              ) -> Quarrel:
     shown = max(meeting.failures, key=lambda one: (
-        meeting.author(one) == culprit, "frame" in one.observed))
+        meeting.author(one) == culprit, bool(one.frames)))
     pair = "+".join(meeting.pair)
     return Quarrel(culprit, others, meeting.pair, shown.seed,
                    len(meeting.failures), meeting.trial.seeds,
@@ -91,22 +89,20 @@ def _explain(quarrel: Quarrel, meeting: Meeting) -> None:
             trial).schedule(found.seed), found.at_us)
     except GraderError:
         return  # what is known without it is enough
-    frames = seen.frames(found.frames)
-    proof = [one for one in frames if one.is_cited] or frames
-    quarrel.frames = [in_names(one.text.lstrip("> "), whose)
-                      for one in proof[-_MOST_FRAMES:]]
+    lines = [line for line in seen.frames(found.frames) if line.number]
+    proof = [line for line in lines if line.is_cited] or lines
+    frames = {frame.n: frame for frame in seen.world.record.frames}
+    quarrel.frames = [in_names(frames[line.number], whose)
+                      for line in proof[-_MOST_FRAMES:]]
     if not quarrel.culprit:
         quarrel.refusal = _refusal(seen.world.record.frames, whose)
 
 
-def in_names(line: str, whose: Mapping[int, str]) -> str:
+def in_names(frame: Frame, whose: Mapping[int, str]) -> str:
     """A frame's line with its nodes' authors."""
-    def named(found: "re.Match[str]") -> str:
-        return " -> ".join(f"{whose[int(node)]}'s node {node}"
-                           if int(node) in whose else f"node {node}"
-                           for node in found.groups())
-
-    return _ENDS.sub(named, line, 1)
+    ends = (f"{whose[node]}'s node {node}" if node in whose else f"node {node}"
+            for node in (frame.frm, frame.to))
+    return f"frame {frame.n}  {' -> '.join(ends)}  {contents(frame)}"
 
 
 def _refusal(frames: Sequence[Frame], whose: Mapping[int, str]) -> str:
@@ -115,5 +111,4 @@ def _refusal(frames: Sequence[Frame], whose: Mapping[int, str]) -> str:
                and one.msg and whose.get(one.frm) != whose.get(one.to)]
     shown = next((one for one, msg in between if msg["outcome"]), None) or \
         next((one for one, msg in between if msg.get("success") == 0), None)
-    return in_names(f"frame {shown.n}  {describe(shown)}", whose) \
-        if shown else ""
+    return in_names(shown, whose) if shown else ""

@@ -34,7 +34,7 @@ def warnings(lab: Lab, tests: Iterable[str], lacking: Sequence[str]
              ) -> List[str]:
     """Warns an instructor whose students may not have written some labs."""
     below = ", ".join(name for name in lab.stages[:-1] if name in lacking)
-    return [f"warning: {lab.name}/{test} needs each student's own earlier "
+    return [f"{lab.name}/{test} needs each student's own earlier "
             f"labs. Students who have not written {below} cannot pass it: "
             "list each solution that they have in `supply`, or drop the test"
             for test in tests if below]

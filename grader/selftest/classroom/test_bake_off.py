@@ -14,6 +14,7 @@ from classroom.bake_off.quarrels import Quarrel, in_names
 from classroom.common.trouble import Trouble
 from classroom.intake.entries import Entry
 from conclave.engine.explore import Found
+from conclave.observed.frames import Frame
 
 NAMES = ["ada", "bob", "cyd", "ref"]
 
@@ -115,8 +116,9 @@ class Shown(unittest.TestCase):
 
     def test_frames_name_authors(self):
         self.assertEqual(
-            in_names("12  1 -> 2  REPLY 3 -> 4", {1: "ada", 2: "bob"}),
-            "12  ada's node 1 -> bob's node 2  REPLY 3 -> 4")
+            in_names(Frame("PING", 0, 7, b"", 12, frm=1, to=2), {1: "ada"}),
+            "frame 12  ada's node 1 -> node 2  PING    call 7  "
+            "(not delivered)")
 
 
 class Command(unittest.TestCase):
