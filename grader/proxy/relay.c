@@ -177,7 +177,8 @@ static void on_preface(uv_stream_t *end, ssize_t nread, const uv_buf_t *buf)
         dial(stream);
         return;
     }
-    record_mark(stream->proxy, "a connection to node %d was refused: %s",
+    record_mark(stream->proxy,
+                "refusal a connection to node %d was refused: %s",
                 stream->proxy->nodes[stream->dialled].id, error);
     stream_close(stream, true);
 }

@@ -56,7 +56,7 @@ COMMANDS = {
 }
 _FEATURES_LIMIT_S = 10.0
 _FEATURES_BYTES = 4096
-_REFUSAL = " was refused: "  # in a mark of grader/proxy/relay.c
+_REFUSAL = "refusal "  # the first word of a mark of grader/proxy/relay.c
 
 
 def read_command(text: str) -> NodeCommand:
@@ -183,9 +183,10 @@ async def _check_commands(c: Cluster, commands: Sequence[str]) -> None:
 
 async def _check_preface(c: Cluster) -> None:
     def refusal() -> str:
-        return next(
-            (mark for mark in c.proxy.record.marks if _REFUSAL in mark), ""
-        )
+        for mark in c.proxy.record.marks:
+            if mark.startswith(_REFUSAL):
+                return mark.removeprefix(_REFUSAL)
+        return ""
 
     expected = "node 1 connects to node 2 and sends a valid 32-byte preface"
     await c.until(

@@ -33,6 +33,7 @@ from ..course.results import OWN
 from ..course.spec import SIM, Lab, Test
 from ..engine import trial
 from ..language.cluster import Cluster
+from ..language.peer import ConnectionClosed
 from ..reports.pages import PageDirectory
 from ..worlds.sim_process import Simulator
 from .guard import Guard, silence
@@ -133,13 +134,14 @@ def _play(order: Dict[str, Any], spec: Test, guard: Guard, pipes: List[int]
           ) -> Dict[str, Any]:
     """One run."""
     pages = pathlib.Path(order["pages"]) if order.get("pages") else None
-    ended_at: List[int] = []
+    ending = {"line": 0, "was_closed": False}
 
     async def traced(c: Cluster) -> None:
         try:
             await spec.function(c)
         except Exception as error:
-            ended_at.append(_line_of(error, guard.file))
+            ending.update(line=_line_of(error, guard.file),
+                          was_closed=isinstance(error, ConnectionClosed))
             raise
 
     result = trial.run_sim(trial.Trial(
@@ -151,7 +153,7 @@ def _play(order: Dict[str, Any], spec: Test, guard: Guard, pipes: List[int]
         html=PageDirectory(pages) if pages else None,
         judges=False, make_simulator=lambda *_: HandedSimulator(*pipes)))
     found = {"accuses": not result.passed, "expected": result.expected,
-             "seen": result.observed, "line": sum(ended_at)}
+             "seen": result.observed, **ending}
     if result.status == GRADER_ERROR:  # the hunt raised something else
         found["expected"] = "the hunt raises no exception"
     if pages is not None:

@@ -35,6 +35,7 @@ class Marks:
     seen: str = ""
     line: int = 0       # of the hunts' file, where that was; 0: nobody knows
     foul: str = ""      # what it did that no hunt may do
+    was_closed: bool = False  # it first accused for a closed connection
 
 
 @dataclass
@@ -157,6 +158,7 @@ def _note(marks: Marks, found: Dict[str, Any]) -> None:
             marks.expected = str(found.get("expected", ""))
             marks.seen = str(found.get("seen", ""))
             marks.line = int(found.get("line") or 0)
+            marks.was_closed = bool(found.get("was_closed"))
 
 
 @dataclass(frozen=True)

@@ -49,7 +49,7 @@ def remarks(played: Round) -> List[str]:
             lines += _said(f"{hunt.name} has a bug: {what}")
             if not hunt.foul and marks is not None:
                 lines += _accusation(marks)
-                if "stream" in marks.seen:
+                if marks.was_closed:
                     lines += _said("After each start of node 1, create the "
                                    "scripted peers again: two, three = await "
                                    "sit(c, 2, 3)", 4)

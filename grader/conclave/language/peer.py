@@ -27,6 +27,10 @@ class NoFrame(Failure):
     """A node sent no frame in time, or closed the connection instead."""
 
 
+class ConnectionClosed(NoFrame):
+    """The connection ended, as it also does when the node restarts."""
+
+
 class PeerStream:
     """One stream between the test and a node."""
 
@@ -73,7 +77,7 @@ class PeerStream:
                 f"node {self.other} sends a frame to node {self.seat}",
                 "it sent nothing", rule=_PROTOCOL, node=self.other) from None
         except EOFError:
-            raise NoFrame(
+            raise ConnectionClosed(
                 f"node {self.other} keeps its connection to node {self.seat} "
                 "open and sends a frame", "the node closed the connection",
                 rule=_PROTOCOL, node=self.other) from None

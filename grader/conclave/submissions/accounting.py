@@ -11,7 +11,7 @@ import contextlib
 import pathlib
 import re
 from dataclasses import replace
-from typing import Dict, Iterator, List, Mapping, Optional, Set
+from typing import Dict, Iterator, List, Mapping, Optional, Set, Tuple
 
 from basics.sources import BadFile, as_text, is_source, plain, read_regular
 
@@ -23,6 +23,7 @@ from .c_definitions import included_by
 from .places import Cause, command, keep_one
 from .calls import File
 from .missing import Missing
+from .refusals import Kind
 from .salvage import Salvage
 from .stage_files import Taken
 
@@ -30,7 +31,6 @@ _MAX_READ = 100  # unused files of one lab
 _ERROR = re.compile(r"^(?P<path>[^\s:][^:\n]*):(?P<line>\d+):(?:\d+:)? "
                     r"(?:fatal )?error: (?P<text>.*)$", re.MULTILINE)
 _ERROR_ALONE = re.compile(r"^[\w-]+: fatal error: (?P<text>.*)$", re.MULTILINE)
-_DEFINES = re.compile(r"defines (?P<name>\w+)\(\): (?P<why>[^;]*)")
 _EXTERN = re.compile(r"^extern +([\w *\[\],]{1,100};)", re.MULTILINE)
 MERGE = ("Finish the merge: keep one version of the lines between <<<<<<< "
          "and >>>>>>>, and delete the marker lines.")
@@ -193,14 +193,13 @@ class _Accounting:
         if double:
             return list(self._collisions.of_double(file, double))
         causes = []
-        for complaint in self._salvage.refused.get(file, ()):
-            defines = _DEFINES.match(complaint)
-            if defines:
+        for refusal in self._salvage.refused.get(file, ()):
+            if refusal.kind is Kind.RESERVED:
                 causes.append(self._collisions.of_reserved(
-                    file, defines["name"], defines["why"]))
+                    file, refusal.name, refusal.why))
             else:
                 causes.append(Cause(
-                    f"it {complaint}", "Fix this so that the file can be "
+                    f"it {refusal.text}", "Fix this so that the file can be "
                     "graded.", is_singular=True, is_forbidden=True))
         return causes
 
@@ -211,7 +210,7 @@ class _Accounting:
                            reason=f"{copy.reason}, and does not compile")
         taken, output = self._labs[file[0]], self._salvage.uncompiled[file]
         paths = list(map(taken.path, included_by(taken.files, file[1])))
-        error = _first_error(self._cleaned(output), paths)
+        path, error = _first_error(self._cleaned(output), paths)
         if error is None:
             error = ": the compiler exceeded its time, memory or disk limit"
             entry = replace(entry, is_forbidden=True)
@@ -219,7 +218,7 @@ class _Accounting:
         if "conflict marker" in error:
             remedy = MERGE
         elif re.search("redefinition|redeclaration", error):
-            remedy = bad_includes.guard_remedy(taken, file[1], error)
+            remedy = bad_includes.guard_remedy(taken, file[1], path)
         if not (remedy or is_used):
             remedy = "Fix the error, or delete the file if you do not need it."
         return replace(entry, reason=f"it does not compile{error}",
@@ -371,16 +370,16 @@ def _of_invisible(lab: str, taken: Taken, symbol: str) -> Optional[Entry]:
     return None
 
 
-def _first_error(output: str, paths: List[str]) -> Optional[str]:
-    """Such as ": line 7: expected ';'". `paths` are a C file and the headers
-    that it includes. None if the compiler reported no error."""
+def _first_error(output: str, paths: List[str]) -> Tuple[str, Optional[str]]:
+    """Its path, and a text such as ": line 7: expected ';'", or None if the compiler
+    reported no error. `paths` are a C file and the headers that it includes."""
     errors = list(_ERROR.finditer(output))
     for path in paths:
         for error in errors:
             if error["path"] == path:
                 header = "" if path == paths[0] else f"{path}, "
-                return f": {header}line {error['line']}: {error['text']}"
+                return path, f": {header}line {error['line']}: {error['text']}"
     without_place = _ERROR_ALONE.search(output)
-    if errors or without_place:
-        return f": {without_place['text']}" if without_place else ""
-    return None
+    if without_place:
+        return "", f": {without_place['text']}"
+    return "", "" if errors else None

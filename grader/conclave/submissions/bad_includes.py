@@ -75,14 +75,14 @@ def of_unreachable(root: pathlib.Path, taken: Taken, name: str, output: str
     return found
 
 
-def guard_remedy(taken: Taken, name: str, error: str) -> str:
-    """If a C file's `error` is in a header that it reads twice; else ""."""
+def guard_remedy(taken: Taken, name: str, erroneous: str) -> str:
+    """If the path of a C file's error, `erroneous`, is a header that it reads twice; else ""."""
     files = c_definitions.included_by(taken.files, name)
     operands = [operand for file in files
                 for _, operand, _ in includes.directives(taken.files[file])]
     for header in files:
         path = taken.path(header)
-        if operands.count(header) > 1 and f"{path}, line" in error and \
+        if operands.count(header) > 1 and path == erroneous and \
                 not _GUARD.search(taken.files[header]):
             return ("That header is included twice. Write `#pragma once` as "
                     f"the first line of {path}.")

@@ -10,8 +10,7 @@ from typing import IO, Mapping, Optional
 from ..common import surroundings
 from ..common.failure import GraderError
 from ..processes import reaper
-from . import missing
-from .salvage import REFUSED
+from . import missing, refusals
 
 BUILD_LIMIT_S = 180.0          # of CPU time for one node
 MAX_MESSAGES_BYTES = 64 << 10  # of the compiler's, shown and kept
@@ -49,10 +48,9 @@ def blame(failed: str, text: str, root: pathlib.Path, paths: Mapping[str, str]
         for ours, theirs in paths.items()})
     if lacks and not errors:
         return NotBuilt(lacks[0].sentence(), text)
-    refused = REFUSED.search(text)
-    if refused is not None and not errors:
-        return NotBuilt(f"{refused['stage']}/{refused['file']} "
-                        f"{refused['text']}", text)
+    refused = [one for one in refusals.all_of(text) if one.file[0]]
+    if refused and not errors:
+        return NotBuilt(f"{'/'.join(refused[0].file)} {refused[0].text}", text)
     linked: Optional["re.Match[str]"] = _LINK_ERROR.search(text)
     if linked is not None and not errors:
         return NotBuilt(f"it does not link: {linked['text']}", text)

@@ -9,7 +9,7 @@ import re
 from dataclasses import dataclass
 from typing import Sequence, Tuple
 
-from . import c_definitions
+from . import c_definitions, refusals
 from .build import Builder, Recipe
 from .make_output import ERROR
 
@@ -17,7 +17,6 @@ ASAN, VALGRIND = "asan", "valgrind"
 
 _NO_SANITIZER = re.compile(r"fsanitize|sanitizer/|[au]b?san[\w.-]*\.(a|o|so)\b"
                            r"|-l(a|ub)san|clang_rt")
-_UNDEFINED = re.compile(r" calls (\w+)\(\): nothing defines it")
 
 
 class Unavailable(Exception):
@@ -75,7 +74,9 @@ class MemcheckBuild:
         if error:
             return error[0]
         # Only an optimizing compiler uses a plain `inline` definition.
-        for name in _UNDEFINED.findall(text):
+        undefined = [one.name for one in refusals.all_of(text)
+                     if one.kind is refusals.Kind.UNDEFINED]
+        for name in undefined:
             for place in c_definitions.places(labs.values(), name):
                 return (f"{place}: {name}() does not link; if it is inline, "
                         "make it static")

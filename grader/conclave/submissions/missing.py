@@ -14,13 +14,10 @@ from dataclasses import dataclass
 from typing import Callable, Dict, List, Mapping, Optional
 
 from ..common import c_source
-from . import design
+from . import design, refusals
+from .refusals import Kind
 
-# What `sim check` says of an object, and the linkers of a program.
-NOTHING, SIMULATORS = "nothing defines it", "it belongs to the simulator"
-_CHECKED = re.compile(r"^(?P<file>\S+)\.o calls (?P<name>\w+)\(\): "
-                      rf"(?:{NOTHING}|.*(?P<other>{SIMULATORS}))$",
-                      re.MULTILINE)
+# What the linkers say of a program.
 _LINKED = re.compile(r"(?P<file>[^\s:]+\.c)(?:\.o)?:[^\n]*undefined reference "
                      r"to \W(?P<name>\w+)")
 _LINKED_BY_LLD = re.compile(r"undefined symbol: (?P<name>\w+)(?P<file>)")
@@ -59,11 +56,16 @@ def all_of(text: str, root: pathlib.Path, stages: Stages) -> List[Missing]:
     """What is missing from the submission, if what make printed says so; what
     explains most comes first."""
     missing: Dict[str, str] = {}  # function -> a file that calls it
-    for pattern in (_CHECKED, _LINKED, _LINKED_BY_LLD):
+    for refusal in refusals.all_of(text):
+        if not refusal.name.isidentifier():
+            continue
+        if refusal.kind is Kind.UNDEFINED:
+            missing.setdefault(refusal.name, refusal.object)
+        elif refusal.kind is Kind.SIMULATOR:  # Unless a stage defines it, it was meant.
+            missing.setdefault(refusal.name, "")
+    for pattern in (_LINKED, _LINKED_BY_LLD):
         for found in pattern.finditer(text):
-            # Who calls the simulator's, which no stage defines, meant it.
-            file = "" if found.groupdict().get("other") else found["file"]
-            missing.setdefault(found["name"], file)
+            missing.setdefault(found["name"], found["file"])
     known = _Kit(root, stages) if missing else None
     groups: Dict[_Home, List[str]] = {}
     for name, caller in missing.items():

@@ -12,7 +12,7 @@ SKELETON = "".join(f"int {name}(void)\n{{\n    /* Your code here. */\n}}\n"
                    for name in ("start", "stop"))
 WRITTEN = SKELETON.replace("/* Your code here. */", "return 1;")
 HEADER = "int start(void);\nint\nstop(void);\nint other(void);\n"
-UNDEFINED = f"obj/{LAB}/main.c.o calls helper(): nothing defines it\n"
+UNDEFINED = f"obj/{LAB}/main.c.o calls helper(): no [undefined:helper]\n"
 
 
 def twice(name, again, first):

@@ -19,6 +19,13 @@
  */
 int symbols_check(const struct code *code, char **objects, int object_count);
 
+/*
+ * Prints "OBJECT VERB NAME(): WHY [KIND:NAME]"; `name` may be NULL. The grader decides
+ * by the brackets (submissions/refusals.py), and only shows the rest.
+ */
+void symbols_refuse(const char *object, const char *verb, const char *name,
+                    const char *why, const char *kind);
+
 /* Tells fn of each name that an object shares with others. */
 void symbols_each(const struct code *object,
                   void (*fn)(void *arg, const char *name, bool is_defined),
