@@ -93,15 +93,18 @@ def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Optional[Lead]:
     if not (lab.frontier and test.location
             and test.headline.status == CRASHED):
         return None
-    for function in test.evidence.functions:  # from the innermost call
-        if function in step.code:
-            break
-        for other in telling.required_steps(lab):
-            if function in other.new_code and other.line > step.line and \
-                    telling.is_written(lab, other):
-                return Lead(other, f"{frontier_sentence(lab)} The node "
-                            f"crashed during a call of {function[1]}, which "
-                            f"{other.name} adds.")
+    steps = telling.required_steps(lab)
+    # A function that no step lists belongs to its caller.
+    function = next((called for called in test.evidence.functions
+                     if any(called in other.code for other in steps)), None)
+    if function is None or function in step.code:
+        return None
+    for other in steps:
+        if function in other.new_code and other.line > step.line and \
+                telling.is_written(lab, other):
+            return Lead(other, f"{frontier_sentence(lab)} The node crashed "
+                               f"during a call of {function[1]}, which "
+                               f"{other.name} adds.")
     return None
 
 
