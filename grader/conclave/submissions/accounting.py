@@ -371,8 +371,9 @@ def _of_invisible(lab: str, taken: Taken, symbol: str) -> Optional[Entry]:
 
 
 def _first_error(output: str, paths: List[str]) -> Tuple[str, Optional[str]]:
-    """Its path, and a text such as ": line 7: expected ';'", or None if the compiler
-    reported no error. `paths` are a C file and the headers that it includes."""
+    """Its path, and a text such as ": line 7: expected ';'", or None if the
+    compiler reported no error. `paths` are a C file and the headers that it
+    includes."""
     errors = list(_ERROR.finditer(output))
     for path in paths:
         for error in errors:

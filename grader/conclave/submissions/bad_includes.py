@@ -76,7 +76,8 @@ def of_unreachable(root: pathlib.Path, taken: Taken, name: str, output: str
 
 
 def guard_remedy(taken: Taken, name: str, erroneous: str) -> str:
-    """If the path of a C file's error, `erroneous`, is a header that it reads twice; else ""."""
+    """If `erroneous`, the path of a C file's error, is a header that the file
+    reads twice; else ""."""
     files = c_definitions.included_by(taken.files, name)
     operands = [operand for file in files
                 for _, operand, _ in includes.directives(taken.files[file])]

@@ -8,8 +8,8 @@ import re
 from typing import List, NamedTuple, Tuple
 
 _LINE = re.compile(
-    r"^(?P<file>\S+)\.o (?P<text>.*) \[(?P<kind>[a-z-]+)(?::(?P<name>\S+))?\]$",
-    re.MULTILINE)
+    r"^(?P<file>\S+)\.o (?P<text>.*) "
+    r"\[(?P<kind>[a-z-]+)(?::(?P<name>\S+))?\]$", re.MULTILINE)
 _OF_STAGE = re.compile(r"\S*/obj/([^/]+)/(.+\.c)")
 
 
