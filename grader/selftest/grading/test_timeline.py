@@ -146,6 +146,11 @@ class Pages(unittest.TestCase):
         report = dict(timeline.data(make_scene(1), result(check=crash))["report"])
         self.assertIn("node 1 crashed", report["cause"])
 
+    def test_an_endless_loop_is_not_said_to_have_a_debugger(self):
+        for looped in False, True:
+            data = timeline.data(make_scene(1), result(looped=looped))
+            self.assertEqual("unrecorded" in data, looped)
+
     def test_the_first_wrong_event_and_its_frame(self):
         scene = make_scene(100)
         wrong = embedded(timeline.page(scene, result()))["wrong"]
