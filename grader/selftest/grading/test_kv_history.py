@@ -16,6 +16,7 @@ CHECK = ROOT / (os.environ.get("BUILD") or "build") / "release" / "check"
 from conclave.common.contradiction import Blamed, Contradiction
 from conclave.common.failure import Failure, GraderError
 from conclave.common.resp import RespError
+from conclave.engine import subjects
 from conclave.language.kv_client import Store
 from conclave.language.client import last_answered
 from conclave.language.kv_history import History
@@ -150,6 +151,13 @@ class Judged(unittest.TestCase):
         values = [None, b"1"]
         self.assertRegex(asyncio.run(ask()).judge(CHECK).rows()[0],
                          r"node 2  \[-+> +SET x 1 -> no reply$")
+
+    def test_a_write_whose_outcome_is_open_shows_its_error(self):
+        found = Contradiction((Blamed("SET x 1", "", 1, None, attempt=7),))
+        asked = [mock.Mock(attempt=7, node=3, error="LOST")]
+        row, = subjects._with_nodes(found, mock.Mock(operations=asked),
+                                    mock.Mock(commands=asked)).rows()
+        self.assertRegex(row, r"node 3  \[-+>  SET x 1 -> LOST")
 
     def test_a_reply_that_only_a_rule_rejects_is_not_called_wrong(self):
         row, = Contradiction((Blamed("GET x", "1", 10, 20),)).rows()

@@ -427,6 +427,11 @@ class Openings(InBrowser):
         self.browser.click("#answer .link")
         self.assertRegex(self.text("#answer"), r"^This is await_chan_send\(\)")
         self.assertIn("chan->count++", self.text(".here code"))
+        _, page, _ = recorded.grade(lab.parent, WORK / "ring-pages",
+                                    "--only=both_directions", lab="flow")
+        self.browser.open(page.as_uri())
+        self.assertEqual(self.function(), "await_chan_send")
+        self.assertEqual(self.browser.run("cursor.step.node"), 1)
 
     def test_a_wrong_commit_opens_at_the_line_that_decided_it(self):
         self.open("old-term-counted", "figure_8")

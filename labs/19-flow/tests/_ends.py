@@ -9,7 +9,7 @@ import math
 from dataclasses import dataclass, field
 from typing import Iterator, Optional, Tuple
 
-from conclave import TOLERANCE_MS, Cluster
+from conclave import TOLERANCE_MS, Cluster, Failure
 
 from ._journal import (CLOSED, OK, UNREACHABLE, Call, Queue, Side,
                        describe_item, is_simulated, name_of, seconds, step)
@@ -93,11 +93,15 @@ def _counterpart(side: Side, index: int) -> Optional[Call]:
 
 def check_safety(c: Cluster, end: End, call: Call) -> bool:
     """Returns False if the verdict depends on a call that has not returned."""
-    if call.side is end.queue.sends:
-        return call.outcome != OK or _check_send(c, end, call)
-    if call.outcome == CLOSED:
-        _check_clean_end(c, end, call)
-    return call.outcome != OK or _check_item(c, end, call)
+    try:
+        if call.side is end.queue.sends:
+            return call.outcome != OK or _check_send(c, end, call)
+        if call.outcome == CLOSED:
+            _check_clean_end(c, end, call)
+        return call.outcome != OK or _check_item(c, end, call)
+    except Failure as failure:
+        failure.until_ms = call.ended_ms  # The journal is read later.
+        raise
 
 
 def _check_send(c: Cluster, end: End, call: Call) -> bool:
