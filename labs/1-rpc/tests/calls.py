@@ -13,6 +13,8 @@ from .words import (CALLS, CALM, FAILED, FRAMES, HANDLERS, LONG_MS, MANY,
                     cluster_test, expecting, failed, fields, linked,
                     peer_test, served, short, timed_out, until_served)
 
+MAX_PENDING = 65536  # RPC_MAX_PENDING
+
 
 @cluster_test("10,000 calls that time out leave no pending entries",
               part="A", points=2, nodes=2, rule=CALLS,
@@ -20,16 +22,29 @@ from .words import (CALLS, CALM, FAILED, FRAMES, HANDLERS, LONG_MS, MANY,
                    "path of await_rpc_call, not only when a reply arrives.")
 async def ten_thousand_timeouts(c):
     """Node 1 makes 10,000 calls over a link that drops every frame. Then the
-    link heals."""
+    link heals. One earlier call waits for a slow handler all the time. In the
+    simulator, it outlasts more than RPC_MAX_PENDING calls."""
     await linked(c, 1, 2)
+    await c.cmd(2, "SERVICE.GATE", "CLOSED")
+    slow = await begin(c, 1, "RPC.CALL", 2, "echo", "slow", "TIMEOUT", LONG_MS)
+    await until_served(c, 2, "echo", [1, 0, 0], "node 2 serves the slow call")
     await c.cut_one_way(1, 2)
     reply = await c.cmd(1, "RPC.MANY", 2, "echo", "x", 10000, "TIMEOUT", 10,
                         "WINDOW", 2500, timeout_s=40)
     check_answer(c, reply, [b"RPC_TIMEOUT", 10000],
                  "[outcome, number of calls with that outcome] for the "
                  "10,000 calls")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 1,
+                 "number of pending calls, of which the slow call is one")
+    if c.proxy.name == "sim":
+        await c.cmd(1, "RPC.MANY", 2, "echo", "", MAX_PENDING - 10000,
+                    "TIMEOUT", 1, "WINDOW", 100)
     await c.heal()
+    await c.cmd(2, "SERVICE.GATE", "OPEN")
+    with c.hint("A call keeps its place in the pending table, however many "
+                "later calls come and go."):
+        check_answer(c, await slow.answer(LONG_MS / 1000 + 10), b"slow",
+                     "reply to the slow call")
     await calls_again(c, 1, 2)
 
 
