@@ -17,6 +17,7 @@ from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 from ..language.scene import Scene
 from ..observed import raft_state
 from ..observed.frames import Method
+from ..observed.history import listed
 from ..observed.raft_state import NO_VOTE, RaftState, Run, runs_of
 from ..observed.record import Moment
 
@@ -99,8 +100,7 @@ def _given_logs(given: Mapping[int, Sequence[int]]) -> List[str]:
                              []).append(str(node))
     lines: List[str] = []
     for log, ids in nodes.items():
-        text = (f"node{'s' if len(ids) > 1 else ''} {', '.join(ids)}: "
-                f"{_short(log)}")
+        text = f"{listed('node', ids)}: {_short(log)}"
         if lines and len(lines[-1]) + len(text) + 2 <= WIDTH:
             lines[-1] += f"; {text}"
         else:

@@ -85,13 +85,8 @@ def parse(text: str) -> Schedule:
     return schedule
 
 
-def tell(actions: Sequence[Action]) -> List[str]:
-    """All of them in words, what heals everything in one line."""
-    return [timed(*step) for step in steps(actions)]
-
-
 def steps(actions: Sequence[Action]) -> List[Tuple[int, str]]:
-    """The same as (time_us, text)."""
+    """(time_us, text) of all of them, with one line for what heals everything."""
     found: List[Tuple[int, str]] = []
     for number, action in enumerate(actions):
         if action.order.split(" ")[0] in ("heal", "clients") and all(

@@ -16,6 +16,7 @@ from conclave.course import discover, results
 from conclave.course.results import (Grade, LabResult, Run, TestResult)
 from conclave.course.verdicts import FrameLine
 from conclave.engine.verdict import exit_status
+from conclave.reports import junit
 from conclave.reports.report import Report
 from conclave.submissions.make_output import NotBuilt, blame
 from conclave.submissions.submission import (BadSubmission, Submission)
@@ -155,7 +156,7 @@ class Files(Folder):
 
     def test_junit(self):
         path = self.folder / "out.xml"
-        results.write_junit(grade(*self.TESTS), path)
+        junit.write(grade(*self.TESTS), path)
         suite = ElementTree.parse(path).getroot().find("testsuite")
         self.assertEqual((suite.get("tests"), suite.get("failures"),
                           suite.get("errors")), ("3", "1", "1"))

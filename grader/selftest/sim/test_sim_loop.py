@@ -99,7 +99,7 @@ class Words(unittest.TestCase):
         schedule = sim_words.parse(
             "# seed=1 nodes=2\n# config node 1 log=1,2\n# config node 2 x\n"
             "0 start *\n9000 heal\n9000 resume *\n9000 crash 1 send 0\n")
-        self.assertEqual(len(sim_words.tell(schedule.actions)), 2)
+        self.assertEqual(len(sim_words.steps(schedule.actions)), 2)
         self.assertEqual((schedule.ids, schedule.logs()),
                          ((1, 2), {1: "1,2"}))
 
