@@ -6,9 +6,9 @@ from __future__ import annotations
 import re
 from typing import List, Optional, Sequence, Tuple
 
+from ..common.clues import Stuck
 from ..course.results import TestResult
 from ..course.spec import PEER
-from ..course.verdicts import Stuck
 from .bug import show
 from .sources import Place, Sources
 

@@ -12,12 +12,12 @@ from dataclasses import replace
 from typing import (Callable, Collection, Dict, FrozenSet, List, Optional,
                     Sequence)
 
+from ..common.clues import Suspect
 from ..common import c_source
 from ..common.failure import CRASHED, GraderError
 from ..course import kit, tasks
 from ..course.results import Grade, LabResult, TestResult
 from ..course.spec import SIM
-from ..course.verdicts import Suspect
 from ..diagnosis import coverage, ranking, relevance
 from ..diagnosis.sources import short_path
 from .telling import (assignment, is_problem, is_unwritten,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any, Collection, Iterable, List, Optional, Sequence, Tuple
 
-from ..course.verdicts import FrameLine
+from ..common.clues import FrameLine
 from .frames import OUTCOMES, Frame, Method, field_texts, method_name
 
 SHOWN_LAST = 12       # kinds of frames in a report: those seen last

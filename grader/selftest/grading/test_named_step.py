@@ -10,10 +10,10 @@ from unittest import mock
 
 from adapters import common, shown, text
 from after_grade import learn_outcome, show
+from conclave.common.clues import Suspect
 from conclave.course import tasks
 from conclave.course.results import (ON_REFERENCE, OWN, Grade, LabResult, Run,
                                      TestResult)
-from conclave.course.verdicts import Suspect
 from conclave.explain import telling
 from conclave.locate import failure_lead, locating
 from conclave.locate.workspace import Workspace

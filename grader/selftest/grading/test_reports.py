@@ -10,11 +10,11 @@ import unittest
 from xml.etree import ElementTree
 
 from after_grade import show
+from conclave.common.clues import FrameLine
 from conclave import cli
 from conclave.common.failure import GraderError
 from conclave.course import discover, results
 from conclave.course.results import (Grade, LabResult, Run, TestResult)
-from conclave.course.verdicts import FrameLine
 from conclave.engine.verdict import exit_status
 from conclave.reports import junit
 from conclave.reports.report import Report

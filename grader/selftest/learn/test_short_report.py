@@ -10,10 +10,10 @@ import unittest
 from unittest import mock
 
 from after_grade import learn_outcome
+from conclave.common.clues import Exchanged, FrameLine, Suspect
 from conclave.common.failure import FAILED
 from conclave.course import results
 from conclave.course.file_account import Note
-from conclave.course.verdicts import Exchanged, FrameLine, Suspect
 from conclave.explain import diagnose
 from conclave.learn import fitting, earlier_labs, notices
 from conclave.learn.check import Outcome
