@@ -3,8 +3,11 @@
 import pathlib
 
 from class_results import OWN_CODE, Results, one_lab, one_test
+from classroom.intake.entries import entry_of
+from classroom.results import pending
 from classroom.results.records import RunOptions
 from classroom.results.store import Graded
+from classroom.roster.renames import KnownStudents
 
 FAILED = [one_lab("rpc", [one_test("rpc/a", 0, 4)])]
 
@@ -20,6 +23,13 @@ class Records(Results):
             ["rpc", "kv"], "sim", ["a", "b*"], 3, 7, "0a1b2c3d",
             hidden="11223344", course="aabbccdd", kit="1.16"))
         self.assertEqual((row.grading.run.text(), row.kit), (line, "1.16"))
+
+    def test_a_student_is_known_before_the_first_result(self):
+        old, new = (entry_of(self.folder / f"{name}_7_1234_a.c")
+                    for name in ("alderann", "birchann"))
+        pending.expect(self.folder, [old.row(self.folder)])
+        entry, = KnownStudents(self.folder).as_stored([new])
+        self.assertEqual(entry.student, "alderann-7")
 
     def test_the_data_decides_which_note_explains_a_grade(self):
         notes = ["a.c does not compile", "b.c, in other words"]
