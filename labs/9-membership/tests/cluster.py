@@ -10,7 +10,7 @@ from conclave import Clients, encode_command, harm, leads, test
 from conclave_lab_5_kv.words import BRISK, others
 
 from .words import (EAGER, IN_FORCE, KEPT, MAY_LEAD, ROUNDS, TERM, Change,
-                    change, hold, led, members)
+                    change, hold, led, members, slowing)
 
 
 @test("Three nodes are replaced by two others",
@@ -23,9 +23,11 @@ async def grows(c):
     clients = Clients(c, 3)
     for node in (4, 15):
         await c.start(node)
-    await asyncio.gather(change(c, "ADD", 4), change(c, "ADD", 15))
+    with slowing(clients):
+        await asyncio.gather(change(c, "ADD", 4), change(c, "ADD", 15))
     for node in (1, 2, 3):
-        await change(c, "REMOVE", node)
+        with slowing(clients):
+            await change(c, "REMOVE", node)
         await c.kill(node)
     before = clients.done
     await c.until(lambda: clients.done > before + 20,
