@@ -7,6 +7,7 @@ import unittest
 
 import task_cuts
 from c_bugs import ONE_TEST, PART_A, TWO_TESTS, Planted
+from conclave.learn import progress
 from paths import ROOT
 
 SLOW = 24
@@ -63,6 +64,9 @@ class Suspects(Planted):
 
     def test_a_task_that_may_be_written_gets_suspects_in_a_short_report(self):
         """The next task only extends a function, and there is no history."""
+        build = self.folder.parents[1]  # It remembers the steps that passed.
+        verdicts = f"learn/{progress.digest(self.folder.resolve())}.json"
+        (build / verdicts).unlink(missing_ok=True)
         tasks = task_cuts.Tasks(ROOT / "solution" / "2-election")
         self.file.write_text(tasks.after("4d")["election.c"])
         self.grade(*LAB, CONCLAVE_SUSPECTS="1")
