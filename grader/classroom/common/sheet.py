@@ -179,15 +179,19 @@ def _comma(text: str) -> str:
 def line(cells: Sequence[object], comma: str = ",") -> str:
     """A row of ours, with commas in numbers where semicolons stand between
     cells. Text that a spreadsheet would take for a formula gets an apostrophe."""
-    def text(cell: object) -> object:
-        if isinstance(cell, float):
-            return f"{cell:.10g}".replace(".", "," if comma == ";" else ".")
-        is_formula = isinstance(cell, str) and cell.startswith(tuple("=+-@\t"))
-        return f"'{cell}" if is_formula else cell
+    return comma.join(_quoted(cell, comma) for cell in cells) + "\n"
 
-    file = io.StringIO()
-    csv.writer(file, delimiter=comma).writerow(map(text, cells))
-    return file.getvalue().removesuffix("\r\n") + "\n"
+
+def _quoted(cell: object, comma: str) -> str:
+    """A spreadsheet may split a line at any separator, so each needs quotes."""
+    text = "" if cell is None else str(cell)
+    if isinstance(cell, float):
+        text = f"{cell:.10g}".replace(".", "," if comma == ";" else ".")
+    elif isinstance(cell, str) and text.startswith(tuple("=+-@\t")):
+        text = "'" + text
+    if re.search(r'[",;\t\r\n]', text):
+        return '"' + text.replace('"', '""') + '"'
+    return text
 
 
 def table(rows: Sequence[Sequence[object]], comma: str = ",") -> str:

@@ -275,3 +275,6 @@ class Canvas(Results):
     def test_no_text_of_a_student_is_a_formula(self):
         self.assertEqual(sheet.line(["=1+1", 'a"b', "x,y", 1.5, None]),
                          "'=1+1,\"a\"\"b\",\"x,y\",1.5,\n")
+        for comma in ",;":
+            for text in "a,=1", "a;=1", "a\t=1":
+                self.assertEqual(sheet.line([text], comma), f'"{text}"\n')
