@@ -7,7 +7,7 @@ tables below have the exceptions.
 from __future__ import annotations
 
 import contextlib
-from typing import Any, Dict, Iterable, List, Sequence, Set
+from typing import Any, Dict, Iterable, List, Optional, Sequence, Set
 
 from ..common.notice import Notice, causes, kind_of, students_of
 from ..common.trouble import Trouble
@@ -50,7 +50,7 @@ def find(told: Class, warnings: Iterable[Notice]) -> Set[str]:
             numbers, table = warning.lines
             if id(table) not in tables:
                 tables[id(table)] = _by_line(told, table)
-            students = _in_lines(told, numbers, tables[id(table)])
+            students = _in_lines(numbers, tables[id(table)])
         if students is None and kind not in _ABSENT:
             return {row.student for row in graded}
         named.update(students or (), absent if kind in _ABSENT else ())
@@ -68,13 +68,12 @@ def _by_line(told: Class, table: Sequence[Any]) -> Dict[int, List[str]]:
     return found
 
 
-def _in_lines(told: Class, numbers: Sequence[int],
-              by_line: Dict[int, List[str]]) -> List[str]:
-    """A row that names no student may be meant for any who has no row."""
-    found = [name for line in numbers for name in by_line.get(line, ())]
-    if all(line in by_line for line in numbers):
-        return found
-    return [*found, *set(told.all_marks).difference(*by_line.values())]
+def _in_lines(numbers: Sequence[int], by_line: Dict[int, List[str]]
+              ) -> Optional[List[str]]:
+    """None if a row names no student, because it may be meant for any."""
+    if any(line not in by_line for line in numbers):
+        return None
+    return [name for line in numbers for name in by_line[line]]
 
 
 def is_everyone(told: Class) -> bool:

@@ -66,15 +66,20 @@ class Doubts(IntakeClass):
     def test_a_tables_line_concerns_the_students_of_its_row(self):
         for rows, doubted_names in (
                 ("Extra (0)\nann,0\nbob,some", ["bob"]),
-                ("Extra (0)\nann,0\nbob,0\n,2", ["cem", "dee"]),
                 ("A (0),B (0),Total\nann,0,0,5\nbob,1,-1,0", ["ann"]),
-                ("Extra (0)\nann,-1\nxyz,-1", ["bob", "cem", "dee"]),
                 ("Penalty (0)\nann,0\ncem,1", ["cem"])):
             self.write("q.csv", f"name,{rows}\n")
             self.do(f"{REPORT} --manual q.csv", 1)
             self.assertEqual(
                 [name for name, cell in self.posted().items() if not cell],
                 doubted_names, rows)
+
+    def test_a_row_without_a_student_may_be_meant_for_any(self):
+        for rows in "ann,-1\n,-2", "ann,-1\nanne,-2":
+            self.write("q.csv", f"name,Extra (0)\n{rows}\n")
+            self.assertIn("No file for upload was written",
+                          self.do(f"{REPORT} --manual q.csv", 1))
+            self.assertFalse(pathlib.Path("rpc-results/canvas.csv").exists())
 
     def test_a_review_outlasts_the_names_that_a_gradebook_adds(self):
         self.write("r.csv", "name\nann\nbob\ncem\nZoe\nEve\n")
