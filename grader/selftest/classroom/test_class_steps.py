@@ -114,6 +114,14 @@ class Steps(IntakeClass):
             found = steps.locate({"labs": [lab]}, route)
             self.assertEqual(found.step == first.id, is_first)
 
+    def test_a_failure_of_the_grader_is_no_students_step(self):
+        test = self.course.tests[-1]
+        lab = one_lab("election", [one_test(
+            f"election/{test.name}", 0, 1, "grader_error", part=test.part)])
+        route = [(task.id, "") for task in tasks.of_lab(LAB)]
+        self.assertEqual(steps.locate({"labs": [lab]}, route).state,
+                         steps.FINISHED)
+
     def test_a_rerun_refreshes_the_step(self):
         self.do("d --lab election", None)
         kept = "election-results/students/cemil/submission/2-election"
