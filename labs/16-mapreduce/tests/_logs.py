@@ -32,7 +32,7 @@ def logged_waits(log: Log, keepalive_ms: int) -> List[str]:
         if not _LINE.match(line.text)
         and f"(sleep of {keepalive_ms} ms)" not in line.text
     ]
-    return [line.removeprefix(waits.PREFIX) for line in waits.in_short(lines)]
+    return waits.in_short(lines, label="")
 
 
 class Printed:
