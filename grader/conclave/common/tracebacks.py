@@ -20,6 +20,7 @@ from .resp import RespError
 _LAB_PACKAGES = "conclave_"  # the prefix under which discover.py imports
 _REPLY_TYPES = (bytes, str, int, float, list, tuple, dict, RespError)
 _CHECKS = ("check", "until")  # methods of Cluster that fail for their caller
+_EXPECTATIONS = {"expected", "wanted", "what", "why"}  # names of parameters
 
 
 def place(path: object, line: Optional[int]) -> str:
@@ -49,7 +50,7 @@ def running_check() -> str:
     for frame, line in traceback.walk_stack(inspect.currentframe()):
         code = frame.f_code
         count = code.co_argcount + code.co_kwonlyargcount
-        is_told = {"expected", "what"}.intersection(code.co_varnames[:count])
+        is_told = _EXPECTATIONS.intersection(code.co_varnames[:count])
         if _module(frame) != __name__ and not is_told:
             return "/".join(code.co_filename.split("/")[-2:]) + f":{line}"
     return ""

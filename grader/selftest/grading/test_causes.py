@@ -10,6 +10,7 @@ import unittest
 from adapters import (autolab, classroom50, common, github, gradescope,
                       markdown, prairielearn, shown, text)
 from classroom.results import for_student
+from conclave.common.failure import Failure
 from conclave.course import causes, results, scoring
 from conclave.course.verdicts import Check
 from conclave.reports import index_page
@@ -104,6 +105,22 @@ class Causes(unittest.TestCase):
                             not (test["needs"] or test["symptom_of"]):
                         self.assertEqual(dict(cause.details)["expected"],
                                          test["expected"])
+
+    def test_a_helper_does_not_merge_different_expectations(self):
+        def says(command, wanted):
+            return Failure(f"{command} returns {wanted}", "nil")
+
+        reads = [says(f"GET {key}", 1) for key in "xy"]
+        append = says("APPEND x", 2)
+        tests = [results.TestResult(
+            f"a/t{number}", "", "A", "peer", "own", 1, 1, "", status="failed",
+            expected=failure.expected, checked_at=failure.checked_at)
+            for number, failure in enumerate([*reads, append])]
+        lab = results.LabResult("a", "A", {}, [results.Run("own", tests)])
+        self.assertEqual(
+            [(cause.claim, len(cause.tests))
+             for cause in causes.of({"labs": [lab.as_json()]})],
+            [("GET x returns 1", 2), ("APPEND x returns 2", 1)])
 
     def test_a_common_violation_does_not_hide_a_failed_safety_test(self):
         common_rule = {"status": "failed", "broken": "term-taken"}
