@@ -91,8 +91,11 @@ class FailurePage(unittest.TestCase):
                 node, _, ended, *_ = operations[bar["attempt"]]
                 self.assertEqual((node, ended),
                                  (bar["node"], bar["replied_us"]))
-        self.assertEqual([bars[-1]["replied_us"], bars[-1]["node"]],
-                         [page["wrong"]["time"], page["wrong"]["node"]])
+        self.assertEqual(bars[-1]["node"], page["wrong"]["node"])
+        # A rule is violated when the reply leaves, before a client has it.
+        is_rule = page["contradiction"]["mark"] == "violates the rule"
+        compare = self.assertLessEqual if is_rule else self.assertEqual
+        compare(page["wrong"]["time"], bars[-1]["replied_us"])
         if "debugger" in page:
             number, _ = page["debugger"]["replies"][-1]
             step, = (one for one in page["debugger"]["steps"]
