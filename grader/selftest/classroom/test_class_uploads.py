@@ -103,6 +103,14 @@ class Given(IntakeClass):
         self.give("boris", 10)
         self.check("9", "9")
 
+    def test_a_platforms_file_of_a_partner_needs_no_student(self):
+        self.write("course.ini", COURSE.replace(
+            "[late]", "roster = r.csv\npartners = ada, boris\n[late]"))
+        name = "Lab_42_attempt_2026-10-03-10-00-00_a.c"
+        self.code(name, 10)
+        self.do(f"--one {name} --lab rpc")
+        self.check("8", "8", REPORT)
+
     def test_a_group_on_gradescope_keeps_its_members_and_time(self):
         shutil.rmtree("rpc-results")
         self.code("g/submission_7/a.c", 2)
