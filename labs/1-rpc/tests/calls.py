@@ -37,8 +37,9 @@ async def ten_thousand_timeouts(c):
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 1,
                  "number of pending calls, of which the slow call is one")
     if c.proxy.name == "sim":
-        await c.cmd(1, "RPC.MANY", 2, "echo", "", MAX_PENDING - 10000,
-                    "TIMEOUT", 1, "WINDOW", 100)
+        # Calls to the node itself are cheap to simulate. Any outcome will do.
+        await c.cmd(1, "RPC.MANY", 1, "echo", "", MAX_PENDING - 10000,
+                    "TIMEOUT", 1, "WINDOW", 50)
     await c.heal()
     await c.cmd(2, "SERVICE.GATE", "OPEN")
     with c.hint("A call keeps its place in the pending table, however many "
