@@ -22,8 +22,7 @@ MAX_PENDING = 65536  # RPC_MAX_PENDING
                    "path of await_rpc_call, not only when a reply arrives.")
 async def ten_thousand_timeouts(c):
     """Node 1 makes 10,000 calls over a link that drops every frame. Then the
-    link heals. One earlier call waits for a slow handler all the time. In the
-    simulator, it outlasts more than RPC_MAX_PENDING calls."""
+    link heals. One earlier call waits for a slow handler all the time."""
     await linked(c, 1, 2)
     await c.cmd(2, "SERVICE.GATE", "CLOSED")
     slow = await begin(c, 1, "RPC.CALL", 2, "echo", "slow", "TIMEOUT", LONG_MS)
@@ -36,10 +35,6 @@ async def ten_thousand_timeouts(c):
                  "10,000 calls")
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 1,
                  "number of pending calls, of which the slow call is one")
-    if c.proxy.name == "sim":
-        # Calls to the node itself are cheap to simulate. Any outcome will do.
-        await c.cmd(1, "RPC.MANY", 1, "echo", "", MAX_PENDING - 10000,
-                    "TIMEOUT", 1, "WINDOW", 50)
     await c.heal()
     await c.cmd(2, "SERVICE.GATE", "OPEN")
     with c.hint("A call keeps its place in the pending table, however many "
@@ -399,6 +394,17 @@ async def calls_itself(c):
                       "too, so that the caller can time out while the handler "
                       "still runs.")
     await _call_itself_together(c)
+    if c.proxy.name == "sim":
+        c.note("one slow call outlasts RPC_MAX_PENDING later calls")
+        slow = await begin(c, 1, "RPC.CALL", 1, "sleep", 3000, "TIMEOUT", LONG_MS)
+        await c.sleep(100)
+        await c.cmd(1, "RPC.MANY", 1, "echo", "", MAX_PENDING, "TIMEOUT", 1,
+                    "WINDOW", 50)
+        reply = await slow.answer(LONG_MS / 1000 + 10)
+        c.check(reply == 3000, observed=short(reply),
+                expected="the slow call gets its reply",
+                hint="A call keeps its place in the pending table, however many "
+                     "later calls come and go.")
     with c.aside():
         check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
     await c.settle()
