@@ -8,7 +8,7 @@ import re
 from typing import List, NamedTuple, Tuple
 
 _LINE = re.compile(
-    r"^(?P<file>\S+)\.o (?P<text>.*) "
+    r"^(?P<file>\S+?)(?:\.o)? (?P<text>.*) "
     r"\[(?P<kind>[a-z-]+)(?::(?P<name>\S+))?\]$", re.MULTILINE)
 _OF_STAGE = re.compile(r"\S*/obj/([^/]+)/(.+\.c)")
 
@@ -22,7 +22,7 @@ class Kind(enum.Enum):
 
 
 class Refusal(NamedTuple):
-    object: str  # its path, without ".o"
+    object: str  # its path without ".o", or else the linked node's
     kind: Kind
     name: str    # of the function, if there is one
     text: str    # "calls usleep(): it stops the whole node"
