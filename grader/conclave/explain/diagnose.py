@@ -193,5 +193,7 @@ def _rerun(test: TestResult, trial: Trial) -> Optional[Rerun]:
     if test.passed and trial.spec.plan in explore.CRASHES:
         return None  # scripted tests crash nodes too, at less cost
     replay = trial.replay_of(test)
+    if replay is None or trial.is_too_long(replay):
+        return None
     seeds = min(RANDOM_SEEDS, trial.seeds) if test.passed else 1
-    return Rerun([replay], seeds) if replay else None
+    return Rerun([replay], seeds)

@@ -159,7 +159,8 @@ def _replay(test: TestResult, trial: Trial) -> Optional[Replay]:
         return None
     if test.passed and trial.spec.plan in explore.CRASHES:
         return None  # finding the crash points takes a run of its own
-    return trial.replay_of(test)
+    replay = trial.replay_of(test)
+    return None if replay is None or trial.is_too_long(replay) else replay
 
 
 def _sample(replays: Sequence[Replay]) -> List[Replay]:

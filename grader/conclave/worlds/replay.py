@@ -23,6 +23,9 @@ from .sim_process import CRASHED_STATUS, MAX_OUTPUT_BYTES, launch
 from .sim_script import Script
 
 LIMIT_S = 60.0       # of CPU time; a sanitizer may hang at startup
+# A diagnosis replays a failure about eight times. This is twice the steps of
+# the core labs' longest passing run.
+MAX_DIAGNOSED_STEPS = 200_000
 _SEED_STEPS = 3_000  # about what one seed of a randomized test takes
 
 

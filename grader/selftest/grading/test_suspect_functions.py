@@ -8,6 +8,7 @@ import unittest
 import task_cuts
 from c_bugs import ONE_TEST, PART_A, TWO_TESTS, Planted
 from conclave.learn import progress
+from conclave.reports import timeline
 from paths import ROOT
 
 SLOW = 24
@@ -44,6 +45,28 @@ class Suspects(Planted):
         self.assertEqual(self.results["score"], score)
         self.assertEqual(self.suspects(*ONE_TEST), [], "nothing to compare")
         self.assertEqual(self.status, 1)
+
+    def test_a_very_long_run_is_diagnosed_only_on_request(self):
+        self.plant("""
+static void planted(void)
+{
+    for (int i = 0; i < 250000; i++) {
+        char *volatile block = malloc(4096);
+
+        free(block);
+    }
+}""")
+        self.file.write_text(self.file.read_text().replace(
+            "is_free = raft.voted_for ==", "is_free = raft.voted_for >="))
+        on = {"CONCLAVE_STEPS": "1", "CONCLAVE_MEMORY_CHECKS": "0"}
+        for args, is_recorded in ((ONE_TEST, False), (
+                ("--replay", "one_vote_a_term:1", "--world", "sim"), True)):
+            pages = self.folder / "pages"
+            self.grade(*args, "--html", pages, **on)
+            page, = pages.glob("election-*.html")
+            data = timeline.data_of(page.read_text(encoding="utf-8"))
+            self.assertEqual("very long" not in data.get("unrecorded", ""),
+                             is_recorded)
 
     def test_a_passing_lab_is_not_built_with_probes(self):
         self.file.write_text(self.original)
