@@ -258,12 +258,15 @@ class Stalls:
         return replies[-1]
 
     async def _replies(self, when: str, hint: str) -> List[Any]:
+        # A read may be an entry too, and each entry takes apply_ms.
+        entries = len(self._stored) + len(self.tasks)
+        limit_s = _LIMIT_S + entries * self.c.config["apply_ms"] // 1000
         if self.tasks:
-            await asyncio.wait(self.tasks, timeout=_LIMIT_S)
+            await asyncio.wait(self.tasks, timeout=limit_s)
         for one, task in zip(self.asks, self.tasks):
             self.c.check(
                 task.done(), expected=f"{one.text()} gets a reply {when}",
-                observed=f"the client was still waiting after {_LIMIT_S} "
+                observed=f"the client was still waiting after {limit_s} "
                          "s", node=1,
                 hint=hint)
         return [task.result() for task in self.tasks]
