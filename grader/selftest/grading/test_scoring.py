@@ -63,6 +63,11 @@ def random_labs():
             for number, worth, is_own in tests]
 
 
+def graded(result):
+    row = store.Graded.of("ada", pathlib.Path(), {})
+    return dataclasses.replace(row, result=result)
+
+
 class Rule(unittest.TestCase):
     def test_the_example_of_the_student_guide(self):
         self.assertEqual(
@@ -134,8 +139,7 @@ class NewWork(unittest.TestCase):
         reason = ("The passed tests of lab/2 give their 4 points only after "
                   "your code passes lab/a or lab/b")
         for report in (" ".join(summary.remarks(grade)), common.opening(view),
-                       lost.text(store.Graded.of("ada", pathlib.Path(), {},
-                                                 grade.as_json()))):
+                       lost.text(graded(grade.as_json()))):
             self.assertIn(reason, report)
         passed = common.tests_of(view)[2]
         self.assertFalse(common.is_good(passed))
@@ -213,7 +217,7 @@ class Properties(unittest.TestCase):
                                        worth,
                                        tests=(name, ))
             (after, ) = overrides.priced(
-                [store.Graded.of("ada", pathlib.Path(), {}, grade_of(tests))],
+                [graded(grade_of(tests))],
                 [entry])
             self.assertEqual(_scores(after.result), _scores(grade_of([
                 dataclasses.replace(one, max_score=worth) if one.name == name
