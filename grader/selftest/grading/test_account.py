@@ -44,6 +44,14 @@ class Remedies(unittest.TestCase):
     def problems(self, *args):
         return [entry for entry in self.account(*args).entries if entry.reason]
 
+    def test_a_reserved_name_gets_one_remedy(self):
+        entry, = self.problems(
+            {"x.c": "int node_id(void) { return 1; }\n"},
+            f"own/obj/{LAB}/x.c.o defines node_id(): the kit has it; make "
+            "yours static [reserved:node_id]\n")
+        self.assertRegex(entry.reason, "the kit has it$")
+        self.assertRegex(entry.remedy, "^Rename yours")
+
     def test_conflict_markers(self):
         remedy, = self.remedies(
             {}, "@/main.c:2:1: error: version control conflict marker in "
