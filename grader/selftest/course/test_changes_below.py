@@ -1,6 +1,8 @@
 """A step that asks for a change in an earlier lab fails without it."""
 
 import shutil
+import subprocess
+import sys
 import unittest
 
 import planted_stacks
@@ -28,6 +30,14 @@ class ChangesBelow(unittest.TestCase):
                 found = planted_stacks.grade(LABS, f"membership/{check}",
                                              "--no-memory-checks")
                 self.assertEqual(found.test, f"membership/{check}")
+
+    def test_a_correct_variant_is_graded_with_the_earlier_labs(self):
+        done = subprocess.run(
+            [sys.executable, "-m", "conclave.bugs.soak", "membership/stages_below",
+             "--public", "--secrets", "1", "--variant-secrets", "0", "--seeds", "1"],
+            cwd=ROOT / "grader", capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn("0 of 1 results failed", done.stdout)
 
     def test_the_step_of_transactions_that_locks_keys(self):
         """Lab 5 reads first, and confirms its leadership afterwards."""
