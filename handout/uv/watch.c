@@ -156,13 +156,17 @@ static void on_crash(int number, siginfo_t *info, void *context)
     trace_flush();
     say("crashed: ");
     say(crashes[i].name);
-    if (bad_call_undo(info, stopped) != NULL)
-        say(": call through an invalid function pointer in ");
-    else if (is_fault && co_is_guard(info->si_addr))
-        say(": stack overflow in ");
-    else
-        say(" in ");
+    const char *tag = ""; /* for the grader (common/defects.py) */
+    if (bad_call_undo(info, stopped) != NULL) {
+        say(": call through an invalid function pointer");
+        tag = " [bad-call]";
+    } else if (is_fault && co_is_guard(info->si_addr)) {
+        say(": stack overflow");
+        tag = " [stack-overflow]";
+    }
+    say(" in ");
     say_coroutine();
+    say(tag);
     say("\n");
     say_backtrace();
     stopped->uc_mcontext = registers;

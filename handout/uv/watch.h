@@ -17,7 +17,7 @@
  * the process dies of its signal all the same:
  *
  *     crashed: SIGSEGV in coroutine 'serve'
- *     crashed: SIGSEGV: stack overflow in coroutine 'serve'
+ *     crashed: SIGSEGV: stack overflow in coroutine 'serve' [stack-overflow]
  *
  * So is a system call that a filter stops (grader/confine), unless signals are
  * blocked when it is made, as libc does while it starts a process:

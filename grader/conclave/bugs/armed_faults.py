@@ -50,9 +50,6 @@ _DISK_EFFECTS = {
     "slow": "sync ", "sync_us": "sync ", "op_us": "change |sync |error "}
 # A smaller value only restores an ordinary disk.
 _LEAST_FAULT = {"torn_at": 0, "sync_us": 1000, "op_us": 100}
-_CRASH_EFFECTS = {"send": "sent a frame", "write": "wrote to",
-                  "sync": "issued a sync", "synced": "completed a sync",
-                  "apply": "applied an"}
 
 
 class _Site(NamedTuple):
@@ -181,9 +178,9 @@ class _Watch:
         start, end = arming.start, arming.end or self._now()
         record = self._world.record
         if kind == "crash":
-            for _, node, how in self._world.ends[start.ends:end.ends]:
+            for node, point in self._world.crash_points[start.ends:end.ends]:
                 if node in nodes:  # Any end of the node disarms it.
-                    return _CRASH_EFFECTS[name] in how
+                    return point == name
             return False
         if kind == "link":
             return any((frame.frm, frame.to) == nodes and _affects(name, frame)

@@ -12,4 +12,3 @@ class OwnEnd(NamedTuple):
     shortened report keeps the lines that say so, like those of a fault."""
 
     text: str  # it follows "node 1 "
-    in_conversation: str = ""  # the words of sim/explore/conversation.c

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import List
 
 from ..worlds.replay import Output
+from ..worlds.sim_end import NodeEnd
 from .bug import Bug
 from .rerun import Rerun
 from .sources import Sources
@@ -41,7 +42,7 @@ def bugs_in(output: Output, rerun: Rerun, sources: Sources) -> List[Bug]:
     """The memory bugs in the output that lead to a line of the student's."""
     bugs = []
     for seed, text in _FINDING.findall(output.text):
-        bug = Bug.parse(text, sources)
+        bug = Bug.parse(text, sources, NodeEnd.CRASHED.defect(text))
         bug.test = rerun.test_of(seed)
         # Instrumented code is slower, so it may seem to loop endlessly.
         if bug.kind and not bug.defect.is_runaway and bug.place is not None:

@@ -7,14 +7,11 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, replace
 from typing import Iterable, List, Optional, Sequence, Tuple
 
 MAX_EVENTS = 24  # of a history: the last ones
 _MAX_FRAMES = 3  # that one line cites
-# A request in a step or an event, without its number, time, node and reply.
-_REQUEST = re.compile(r" *(?:\d+\. |[\d.]+ s +)?(?:node \d+: )?(.*) -> ")
 
 
 @dataclass(frozen=True)
@@ -35,6 +32,7 @@ class Event:
     count: int = 1                # how often it happened; this is the last
     is_command: bool = False      # a client's, which is also a test's step
     first_us: int = 0             # when it first happened, if `count` > 1
+    request: str = ""             # equal in all copies of a request
 
     def __str__(self) -> str:
         frames = ", ".join(map(str, self.frames[:_MAX_FRAMES]))
@@ -52,6 +50,11 @@ class History:
     omitted: int = 0           # earlier events
     is_pinned: bool = False    # the debugger opens at the focus, not a suspect
 
+    def first_copies(self) -> List[str]:
+        """The line of the first copy, if the last event repeats a request."""
+        at = first_copy([event.request for event in self.events])
+        return [] if at is None else [str(self.events[at])]
+
     def until(self, end_us: int) -> History:
         """Without later events, if the subject has an earlier one."""
         events = tuple(one for one in self.events if one.time_us <= end_us)
@@ -68,9 +71,8 @@ class History:
             *map(str, self.events)]
 
 
-def first_copy(lines: Sequence[str]) -> Optional[int]:
-    """If the last line repeats a request, the index of its first line."""
-    requests = [found and found[1] for found in map(_REQUEST.match, lines)]
+def first_copy(requests: Sequence[str]) -> Optional[int]:
+    """If the last request repeats an earlier one, the index of that one."""
     if requests and requests[-1] and requests[-1] in requests[:-1]:
         return requests.index(requests[-1])
     return None
@@ -98,7 +100,7 @@ def history_of(subject: Subject, events: Iterable[Event],
         focus = event if is_focus else focus
     kept = merged[-MAX_EVENTS:]
     omitted = len(merged) - len(kept)
-    original = first_copy([event.text for event in merged])
+    original = first_copy([event.request for event in merged])
     if original is not None and original < omitted:
         kept[0] = merged[original]
     return History(subject, tuple(kept), focus, omitted)

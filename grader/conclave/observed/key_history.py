@@ -109,7 +109,7 @@ def command_events(run: FailedRun, is_wanted: Callable[[Command], bool],
         if one is failed or one is wanted[-1] or not is_noise:
             last_read = read
             events.append(Event(one.time_us, one.node, _text(one),
-                                is_command=True))
+                                is_command=True, request=one.text))
     return events
 
 

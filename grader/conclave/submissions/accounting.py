@@ -195,9 +195,7 @@ class _Accounting:
         causes = []
         for refusal in self._salvage.refused.get(file, ()):
             if refusal.kind is Kind.RESERVED:
-                # The cause has its own remedy, so the check's is left out.
-                causes.append(self._collisions.of_reserved(
-                    file, refusal.name, refusal.why.partition(";")[0]))
+                causes.append(self._collisions.of_reserved(file, refusal.name, refusal.why))
             else:
                 causes.append(Cause(
                     f"it {refusal.text}", "Fix this so that the file can be "

@@ -15,6 +15,7 @@ from . import end_places
 
 _LINE_END = re.compile(r" /(?= +(?:\w+ )?at )")  # between the lines
 _DEFECT = re.compile(r" /defect=(%s)(?::(\w+))?(?= /|<<|$)" % "|".join(Defect))
+_POINT = re.compile(r" /point=(\w+)$")
 # Addresses remain if the simulator could not look up their lines, for example
 # because the node has damaged the heap (grader/sim/world/places.h).
 _ADDRESSES = re.compile(r"<<[a-z]+:[0-9a-f,]+>>")
@@ -73,9 +74,15 @@ def called(how: str) -> str:
     return found and found[2] or ""
 
 
+def crash_point(how: str) -> str:
+    """The armed point at which the node was killed, such as "sync", or ""."""
+    found = _POINT.search(how)
+    return found[1] if found else ""
+
+
 def lines_of(how: str) -> List[str]:
     """What happened, followed by the frames of its backtraces."""
-    text = _ADDRESSES.sub("", _DEFECT.sub("", how))
+    text = _ADDRESSES.sub("", _DEFECT.sub("", _POINT.sub("", how)))
     return [line.strip() for line in _LINE_END.split(text)]
 
 

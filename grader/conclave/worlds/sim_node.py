@@ -35,9 +35,7 @@ def own_end(end: str, how: str) -> Optional[OwnEnd]:
     text = sim_end.lines_of(how)[0]
     if end == "fatal":
         return fatal_exit(text)
-    if end == "killed" and text != end:
-        return OwnEnd(text.replace("crashed", "crashes"), text)
-    return None
+    return OwnEnd(text) if sim_end.crash_point(how) else None
 
 
 class SimLife:

@@ -63,13 +63,13 @@ void make(int n)
 """})})
 
 
-def failure(observed: str, *lines: int) -> Result:
+def failure(observed: str, *lines: int, defect=Defect.NONE) -> Result:
     """An explained failure whose backtrace has these lines of OWN_CODE."""
     frames = [f"    at labs/1-rpc/rpc.c:{line} (make)" for line in lines]
     test = Result("rpc/a", "", "A", "peer", "own", 1, 1, "", status="crashed",
                   observed=f"{observed} ({frames[0].strip()})",
                   logs={"1": frames[-16:]})
-    return explain.explained(test, OWN_CODE)
+    return explain.explained(test.but(defect=defect), OWN_CODE)
 
 
 class Places(unittest.TestCase):
@@ -213,16 +213,13 @@ class Reports(unittest.TestCase):
             self.assertEqual(bool(defect.hint), defect is not Defect.NONE)
 
     def test_recursion_shows_the_call_wherever_the_stack_ends(self) -> None:
-        test = failure("crashed: SIGSEGV: stack overflow", 4, *[6, 8] * 10)
+        test = failure("any words", 4, *[6, 8] * 10, defect=Defect.STACK_OVERFLOW)
         self.assertEqual(test.location, "mine/1-rpc/rpc.c:8")
         self.assertEqual(test.diagnosis[0], "stack overflow (recursion)")
 
     def test_the_quoted_code_selects_a_better_hint(self) -> None:
-        for observed, line, hint in (
-                ("crashed: SIGSEGV: NULL pointer dereference", 12, "format"),
-                ("crashed: SIGSEGV: NULL pointer dereference", 9,
-                 "return NULL")):
-            test = failure(observed, line)
+        for line, hint in (12, "format"), (9, "return NULL"):
+            test = failure("any words", line, defect=Defect.NULL_POINTER)
             self.assertIn(hint, test.evidence.line_hint or test.hint)
             self.assertEqual(test.hint, Defect.NULL_POINTER.hint)  # the JSON's
         freed = "heap-use-after-free / at 1-rpc/rpc.c:9 / freed at "

@@ -86,7 +86,7 @@ class LegalPeers(unittest.TestCase):
             text = simulate("tell", "follower-disk", f"seed={seed}")
             told = re.findall(r"(?m)^Z \d+ (.*)", text)
             scene = scene_with(re.findall(r"(?m)^X \d+ 1 (\w+) (.*)", text))
-            wanted = [step for step in told if "crashed right after" in step]
+            wanted = [step for step in told if "crashes right after" in step]
             self.assertEqual(subjects._own_end_lines(scene, told), wanted)
             crashes += len(wanted)
         self.assertGreater(crashes, 0)
@@ -100,7 +100,7 @@ class LegalPeers(unittest.TestCase):
 
     def test_a_schedules_steps_have_a_crash_and_no_second_kill(self):
         ends = [(at_us, 1, sim_node.ending("killed", how)) for at_us, how in (
-            (1000, "killed"), (2000, "crashed right after it sent a frame"))]
+            (1000, "killed"), (2000, "crashes right after it sent a frame /point=send"))]
         run = sim_replay.SeedRun(
             types.SimpleNamespace(nodes={}, ends=ends,
                                   record=types.SimpleNamespace(violations=[])),
@@ -123,7 +123,7 @@ class LegalPeers(unittest.TestCase):
                              "compacts node 1's log up to entry 3",
                              "restarts"),
                 "follower-disk": ("restores a snapshot", "takes a snapshot",
-                                  "bytes from", "crashed right after"),
+                                  "bytes from", "crashes right after"),
                 "follower-members": ("restores a snapshot", "{2, 3}"),
                 "leader": ("is elected in term", "a rejection with term",
                            "conflict_index", "-LOST", "snapshot up to entry"),

@@ -129,7 +129,7 @@ class Disk(Base):
                 world.ask(1, "D.SYNCDIR")
                 world("crash", 1, point, 1)
                 self.assertEqual(world.ask(1, command), "closed")
-                self.assertIn("killed crashed right after it", world.ended())
+                self.assertIn("killed crashes right after it", world.ended())
                 world("start", 1)
                 self.assertEqual(world.ask(1, "D.READ", "f"), durable)
 

@@ -207,7 +207,7 @@ static void on_ended(void *arg, int id, enum world_end end, const char *how)
     if (end == END_FATAL)
         TELL(c, "node 1 exits");
     else if (end == END_KILLED && strcmp(how, "killed") != 0)
-        TELL(c, "node 1 %s", how); /* at a crash point */
+        TELL(c, "node 1 %.*s", (int)strcspn(how, "\n"), how); /* crash point */
     c->is_opened = false;
     c->applied = 0;
     c->disk_version++;

@@ -130,11 +130,14 @@ static void on_death(void)
         is_block = describe_block(address);
     }
     /* Only block headers and unused stacks are poisoned by hand. */
-    if (strcmp(what, "use-after-poison") == 0)
-        what = is_block ? "heap-buffer-overflow"
-                        : "use of the stack of a coroutine that has ended";
-    if (asan_is_freeing)
+    if (asan_is_freeing) {
         what = finding.stacks[0].count > 0 ? "double-free" : "bad-free";
+    } else if (strcmp(what, "use-after-poison") == 0 && is_block) {
+        what = "heap-buffer-overflow";
+    } else if (strcmp(what, "use-after-poison") == 0) {
+        what = "use of the stack of a coroutine that has ended";
+        finding.defect = "expired-local";
+    }
     snprintf(finding.what, sizeof(finding.what), "%s", what);
     if (strcmp(what, "heap-buffer-overflow") == 0)
         describe_offset(address);

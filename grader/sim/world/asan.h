@@ -52,6 +52,7 @@ struct asan_stack {
 struct asan_finding {
     char what[256];                            /* "heap-use-after-free" */
     struct asan_stack stacks[ASAN_MAX_STACKS]; /* how the memory got there */
+    const char *defect; /* if `what` is not the sanitizer's own name for it */
 };
 
 /* The node is inside free or realloc, where a freed block is a double free. */

@@ -55,7 +55,7 @@ def event_of(proposal: Proposal, text: str) -> Event:
         else answer or call.fate() or "failed"
     node = call.request.frm
     return Event(time_us, node, f"node {node} to group {group}: {text} -> "
-                 f"{outcome}", call.frames)
+                 f"{outcome}", call.frames, request=f"{group} {text}")
 
 
 def shards_named(command: Optional[Command]) -> List[int]:
