@@ -5,6 +5,7 @@
   write     writes the labs, solved up to one step, into DIR
   walk      checks that each step's check fails before it and passes after it
   time      checks that each step's check fails before it in 10 CPU seconds
+  cost      checks that no step's grade takes twice the finished lab's CPU time
   guess     proposes a step for each seeded bug that has none
   mutate    plants bugs and mistakes at their steps, beside a control
   variants  runs the checks without points on the correct variants; those of
@@ -31,6 +32,7 @@ import sys
 import tempfile
 from typing import Iterator, List, Optional, Sequence
 
+import step_costs
 import step_mutants
 import unsafe_bugs
 from authoring import model_failures
@@ -109,16 +111,10 @@ class Commands:
         return []
 
     def write(self) -> List[str]:
-        into, lab = self._options.directory, self._cuts.lab
+        into = self._options.directory
         if into is None:
             return ["write needs a step and a directory"]
-        for name in discover.stages_of(lab.parent, lab.name):
-            for path in ROOT.glob(f"solution/[0-9]*-{name}"):
-                (into / path.name).mkdir(parents=True, exist_ok=True)
-                for file in path.glob("*.c"):
-                    shutil.copy(file, into / path.name)
-        for name, text in self._cuts.after(self._steps[-1].label).items():
-            (into / lab.name / name).write_text(text, encoding="utf-8")
+        step_costs.write_labs(self._cuts, self._cuts.after(self._steps[-1].label), into)
         return []
 
     def walk(self) -> Iterator[str]:
@@ -158,6 +154,11 @@ class Commands:
                 _say(text)
             else:
                 yield text
+
+    def cost(self) -> Iterator[str]:
+        labels = [step.label for step in self._steps
+                  if step.code and self._is_named(step.label)]
+        return step_costs.check(self._cuts, labels, self._options.official)
 
     def guess(self) -> List[str]:
         bugs = step_mutants.seeded(self._cuts)
@@ -269,6 +270,7 @@ def main(args: Optional[Sequence[str]] = None) -> int:
     add("--earlier", action="store_true",
         help="walk: also run the earlier checks after each step")
     add("--only", metavar="NAME,...", help="only these bugs or variants; "
+        "cost: only the steps with these labels; "
         "record: only these tests and those without a line")
     add("--sample", metavar="N", type=int, help="guess: N random bugs")
     add("--record", action="store_true",
@@ -278,6 +280,7 @@ def main(args: Optional[Sequence[str]] = None) -> int:
         help="unsafe: the number of course secrets (default: 10)")
     add("--submission", metavar="DIR", type=pathlib.Path,
         help="unsafe: plant the bugs in the labs in DIR")
+    add("--official", action="store_true", help="cost: grade officially")
     add("--fresh", action="store_true", help="forget the kept verdicts")
     options, status = parser.parse_args(args), 0
     try:
