@@ -32,6 +32,7 @@ if TYPE_CHECKING:  # A passing grade must not wait for these to load.
     from .progress import Progress
 
 _REPORT_SIZE = 80, 20  # columns and rows
+_MAX_CHECKS = 3  # of steps that a grade runs to find the next one
 
 
 @dataclass
@@ -200,18 +201,33 @@ class StudentGuide(Guide):
         ordered = candidates(progress, current)
         if current:
             ordered[:0] = [*progress.earlier(current), current]
-        step = progress.first_open([
-            other for other in ordered if other.id not in seen - incomplete
-            and (other.is_assigned or current and not current.is_assigned)
-            and (self.submission / other.folder).is_dir()], is_final=True)
-        if step:
-            return _opening(progress, step, seen)
+        ordered = [other for other in ordered if other.id not in seen - incomplete
+                   and (other.is_assigned or current and not current.is_assigned)
+                   and (self.submission / other.folder).is_dir()]
+        if place := self._first_open(progress, ordered, seen):
+            return place
         from . import choices
         if has_extras(progress) and choices.unfinished(progress):
             return Place(action="choose what to learn next.",
                          command=progress.command)
         return Place(action="pack your work.", command="make submission") \
             if is_workspace else None
+
+    def _first_open(self, progress: Progress, steps: List[Step], seen: Set[str]
+                    ) -> Optional[Place]:
+        """A step that may be written already is checked before it is named."""
+        for _ in range(_MAX_CHECKS):
+            step = progress.first_open(steps, is_final=True)
+            if step is None:
+                return None
+            place = _opening(progress, step, seen)
+            may_be_written = progress.code(step.folder).is_started and (
+                progress.shows_work(step) or not step.new_code)
+            if not (place.step and may_be_written and self.passes(step.task)):
+                return place
+            steps = [other for other in steps if other is not step]
+            seen = seen | {step.id}
+        return Place(action="find your next step.", command=progress.command)
 
     def _whole(self, grade: Grade) -> Dict[str, LabResult]:
         return {lab.folder: lab for lab in grade.labs

@@ -97,8 +97,6 @@ def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Optional[Lead]:
     # A function that no step lists belongs to its caller.
     function = next((called for called in test.evidence.functions
                      if any(called in other.code for other in steps)), None)
-    if function is None or function in step.code:
-        return None
     for other in steps:
         if function in other.new_code and other.line > step.line and \
                 telling.is_written(lab, other):
