@@ -1,12 +1,13 @@
 #!/bin/sh
 # clean.sh BUILD - deletes what the kit has made in a build directory.
 #
-# build/ is the kit's own. Another directory may hold the user's files too, so an
-# entry is deleted only if the kit uses its name, and if it is not in the list of
-# what was there before the first build (settings.mk and launch.py write that).
+# build/ is the kit's own, and so is the container's build/linux/.
+# Another directory may hold the user's files too, so an entry is deleted only
+# if the kit uses its name, and if it is not in the list of what was there before
+# the first build (settings.mk and launch.py write that).
 # Rarer outputs with common names, such as patches/, are left to the user.
 
-[ "$1" != build ] || exec rm -rf build
+case $1 in build | build/linux) exec rm -rf "$1" ;; esac
 [ -d "$1" ] || exit 0
 before=$1/.before-conclave
 

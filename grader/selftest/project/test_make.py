@@ -80,6 +80,10 @@ class Make(unittest.TestCase):
         add("release")
         make("clean")
         self.assertFalse(build.exists())
+        build = kit / "build/linux"  # The container's, as an older kit left it.
+        add("release")
+        subprocess.run(["make", "-s", "clean", "BUILD=build/linux"], cwd=kit, check=True)
+        self.assertFalse(build.exists())
 
     def test_help_lists_the_targets_of_every_user(self):
         text = self.make("help")
