@@ -73,7 +73,7 @@ ORIGINALS := $(wildcard $(CONCLAVE_HEADERS)/*/)
 HEADER_FOLDERS := $(filter-out $(ORIGINALS:$(CONCLAVE_HEADERS)/%=labs/%),$(HEADER_FOLDERS)) \
                   $(ORIGINALS)
 endif
-# The kit's newer directories come last, so that a course keeps the names of its headers.
+# The kit's labs 13 to 49 come last, so that a course's own lab keeps the names of its headers.
 YIELDING := handout/apps/optional/ \
             $(foreach lab,$(notdir $(wildcard labs/1[3-9]-* labs/[2-4][0-9]-*)),%/$(lab)/)
 ALL_INCLUDES := $(patsubst %/,-I%,$(filter-out $(YIELDING),$(HEADER_FOLDERS)) \
