@@ -35,7 +35,8 @@ def sizes_up_to(limit: int) -> List[int]:
 def backlogs(rng: random.Random, limit: int = 300,
              count: int = 4) -> List[int]:
     """Rising numbers of things to keep pending at once. The last is the limit.
-    Each other one is drawn from its own part of a logarithmic scale."""
+    Each other one is drawn from its own part of a logarithmic scale, and may
+    equal the next."""
     parts = count - 1
     return [round(limit ** ((part + rng.random()) / parts))
             for part in range(parts)] + [limit]

@@ -398,8 +398,10 @@ async def calls_itself(c):
         c.note("one slow call outlasts RPC_MAX_PENDING later calls")
         slow = await begin(c, 1, "RPC.CALL", 1, "sleep", 3000, "TIMEOUT", LONG_MS)
         await c.sleep(100)
-        await c.cmd(1, "RPC.MANY", 1, "echo", "", MAX_PENDING, "TIMEOUT", 1,
-                    "WINDOW", 50)
+        # One command is one upcall, and the CPU time of an upcall is limited.
+        for _ in range(MAX_PENDING // 512):
+            await c.cmd(1, "RPC.MANY", 1, "echo", "", 512, "TIMEOUT", 1,
+                        "WINDOW", 50, quiet=True)
         reply = await slow.answer(LONG_MS / 1000 + 10)
         c.check(reply == 3000, observed=short(reply),
                 expected="the slow call gets its reply",

@@ -139,7 +139,12 @@ async def _remove_many_files(lead: Leader) -> None:
             await lead.append(lead.top + 1, 0)
     lead.has_no_ops = True
     await _one_life(lead)
-    after = len(await c.disk.files(1))
+    after, earlier = len(await c.disk.files(1)), None
+    while after > before + 32 and (earlier is None or after < earlier):
+        await c.sleep(5000)  # The node may remove them at any rate.
+        await c.disk.set(1, through=1)
+        await c.disk.set(1, through=0)
+        after, earlier = len(await c.disk.files(1)), after
     c.check(after <= before + 32, node=1, observed=f"it has {after} files",
             expected=f"after the compaction, node 1 has about {before} files",
             hint="A log can have up to MAX_SEGMENTS files, and one compaction "
