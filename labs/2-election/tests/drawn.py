@@ -9,7 +9,7 @@ from __future__ import annotations
 from math import inf
 from typing import Dict, List, Optional, Tuple
 
-from conclave import TOLERANCE_MS, Cluster, Frame, Method
+from conclave import TOLERANCE_MS, Cluster, Frame, Method, Patience
 
 from .causes import test
 from .words import (ALL, CANDIDATES, FOLLOWERS, LEADER_OF, LOG_CHECK,
@@ -141,7 +141,15 @@ class Model:
         asked: Dict[int, Frame] = {}
         for seat in self.seats:
             request = await seat.asked_for_vote(SOON_S)
+            patience = Patience(SOON_S)
             while term_of(request) <= self.term:
+                self.c.check(not patience.over(), rule=ALL, node=1,
+                             expected="node 1 starts an election in a term above "
+                                      f"{self.term}, which a peer has told it",
+                             observed=f"after {SOON_S:g} s, it still requests votes "
+                                      f"in term {term_of(request)}",
+                             hint="Adopt a higher term from a reply too, also if "
+                                  "that reply's election is over.")
                 request = await seat.asked_for_vote(SOON_S)
             asked[seat.id] = request
         self.check_request(next(
