@@ -30,14 +30,15 @@ class Failed(NamedTuple):
 
 
 class FailedSeeds(PlainSeeds):
-    """Starts each test at the seed with which it failed."""
+    """Starts each test at the seed with which it failed. A step's check that the
+    explanation adds has not failed before."""
 
     def __init__(self, seeds: Dict[str, int]):
         super().__init__(1)
         self._seeds = seeds
 
     def first(self, name: str) -> int:
-        return self._seeds[name]
+        return self._seeds.get(name, self.seed)
 
     @property
     def words(self) -> str:

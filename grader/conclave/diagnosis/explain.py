@@ -64,7 +64,7 @@ def _located(test: TestResult, bug: Bug) -> TestResult:
 
 def blamed(test: TestResult, bug: Bug) -> TestResult:
     """Explains a failure by a memory bug that its rerun showed."""
-    if test.location and bug.kind in test.observed:
+    if test.location and bug.defect and bug.defect is test.verdict.defect:
         return test  # the graded run has shown the same crash
     title = textwrap.wrap(bug.title, WIDTH)
     return _located(test, bug).but(

@@ -114,20 +114,26 @@ class StudentGuide(Guide):
             reason=f"{place.reason} You have changed code of {step.name}.")
 
     def passes(self, step: Task) -> bool:
+        return self._verdict(step) is True
+
+    def _verdict(self, step: Task) -> Optional[bool]:
+        """Whether its check passes, or None if this grade may not run it."""
         if not self.is_local:
-            return False
+            return None
         from . import check
         progress = self._progress(step.lab)
         own = next((other for other in progress.steps if other.id == step.id),
                    None)
         if own is None:
-            return False
+            return None
         if not progress.is_checked(own) and switches.is_on(switches.SUSPECTS):
             with contextlib.suppress(KeyboardInterrupt):  # The report follows.
                 self.show_progress(f"checking {step.name}")
-                progress.record(check.run(self.root, self.submission, [
-                    step.id, "--world=sim", "--no-memory-checks"]).passed)
-        return progress.is_checked(own) and bool(progress.verdict(own).passed)
+                outcome = check.run(self.root, self.submission,
+                                    [step.id, "--world=sim", "--no-memory-checks"],
+                                    switched_off=[switches.LAST_FAILURES])
+                progress.record(outcome.passed)
+        return progress.verdict(own).passed if progress.is_checked(own) else None
 
     def below(self, lab: LabResult, step: Optional[Task],
               failure: Optional[TestResult], checked: Collection[str] = ()
@@ -204,7 +210,7 @@ class StudentGuide(Guide):
         ordered = [other for other in ordered if other.id not in seen - incomplete
                    and (other.is_assigned or current and not current.is_assigned)
                    and (self.submission / other.folder).is_dir()]
-        if place := self._first_open(progress, ordered, seen):
+        if place := self._first_open(progress, ordered, seen, self._whole(grade)):
             return place
         from . import choices
         if has_extras(progress) and choices.unfinished(progress):
@@ -213,17 +219,23 @@ class StudentGuide(Guide):
         return Place(action="pack your work.", command="make submission") \
             if is_workspace else None
 
-    def _first_open(self, progress: Progress, steps: List[Step], seen: Set[str]
-                    ) -> Optional[Place]:
+    def _first_open(self, progress: Progress, steps: List[Step], seen: Set[str],
+                    graded_labs: Collection[str]) -> Optional[Place]:
         """A step that may be written already is checked before it is named."""
         for _ in range(_MAX_CHECKS):
             step = progress.first_open(steps, is_final=True)
             if step is None:
                 return None
             place = _opening(progress, step, seen)
-            may_be_written = progress.code(step.folder).is_started and (
-                progress.shows_work(step) or not step.new_code)
-            if not (place.step and may_be_written and self.passes(step.task)):
+            is_written = progress.shows_work(step)
+            if place.step is None or step.folder in graded_labs \
+                    or not progress.code(step.folder).is_started \
+                    or step.new_code and not is_written:
+                return place
+            passes = self._verdict(step.task)
+            if passes is None and is_written:
+                break
+            if not passes:
                 return place
             steps = [other for other in steps if other is not step]
             seen = seen | {step.id}

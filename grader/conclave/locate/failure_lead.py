@@ -22,6 +22,8 @@ from ..explain.telling import check_of
 class Lead(NamedTuple):
     step: Task
     reason: str  # a sentence
+    # If the step was not checked: those that come next, in case it passes.
+    later: Sequence[Task] = ()
 
 
 def step_of(lab: LabResult, test: TestResult) -> Optional[Task]:
@@ -56,7 +58,8 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
     for other in unproven:
         if steps.index(other) in lab.stub_steps:
             return Lead(unproven[0], "This test comes after "
-                                     f"{other.name}, which still has a stub.")
+                                     f"{other.name}, which still has a stub.",
+                        unproven[1:unproven.index(other) + 1])
     if lead := _by_crash(lab, test, step):
         return lead
     is_general = not step.code or \
@@ -100,9 +103,8 @@ def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Optional[Lead]:
     for other in steps:
         if function in other.new_code and other.line > step.line and \
                 telling.is_written(lab, other):
-            return Lead(other, f"{frontier_sentence(lab)} The node crashed "
-                               f"during a call of {function[1]}, which "
-                               f"{other.name} adds.")
+            return Lead(other, f"{frontier_sentence(lab)} The report's call "
+                               f"stack has {function[1]}, which {other.name} adds.")
     return None
 
 

@@ -106,7 +106,7 @@ def _place(grade: Grade, failure: Optional[Failure], guide: Guide, learn: str
     step = telling.check_of(lab, test)
     if place := guide.below(lab, step, test, checked):
         return _with_changes(guide, place, place.step, ())
-    place = _at_failure(lab, test, learn)
+    place = _at_failure(lab, test, guide, learn)
     # This grade has not run all checks of other labs and of later steps.
     if step and place.step and (place.step.lab != step.lab
                                 or place.step.line > step.line) \
@@ -132,9 +132,14 @@ def _at(step: Task, reason: str, learn: str) -> Place:
                  command=learn and f"{learn} TASK={step.name}")
 
 
-def _at_failure(lab: LabResult, test: TestResult, learn: str) -> Place:
+def _at_failure(lab: LabResult, test: TestResult, guide: Guide, learn: str) -> Place:
     if lead := failure_lead.of(lab, test):
-        return _at(lead.step, lead.reason, learn)
+        step = lead.step
+        for later in lead.later:
+            if not guide.passes(step):
+                break
+            step = later
+        return _at(step, lead.reason, learn)
     if failure_lead.covers_many_steps(lab, test):
         return Place(action="find the step that fails.",
                      reason="This test covers many steps.",
