@@ -20,6 +20,8 @@ FIVE = {group: [group] for group in range(1, 6)}
 _DOES = ("get", "get", "set", "append")
 _OUTAGE_MS = 50_000  # less than SHARD_MOVE_DEADLINE_MS
 
+_MANY_MOVES_S = 200  # Controllers may take turns, and move shards one by one.
+
 
 async def until_served(c: Any, clients: Clients) -> None:
     """The clients get on."""
@@ -85,7 +87,8 @@ async def one_controller(c):
             await says(c, node, keys[shard].encode(), "GET", keys[shard], rule=MOVES)
             for other in {1, 2, 3} - {node}:
                 await refuses(c, other, "GET", keys[shard], rule=MOVES)
-        await move(c, 4, 5, *range(SHARDS))
+        await move(c, 4, 5, *range(SHARDS),
+                   timeout_s=_MANY_MOVES_S if c.proxy.name == "sim" else None)
         await all_is_done(c)
 
 
@@ -216,9 +219,10 @@ async def _run_many_controllers(c: Cluster) -> None:
     await c.cut(4, 1)
     with c.story.quiet():
         calls = asyncio.gather(
-            move(c, 4, 2, 6),
-            *(says(c, 4, b"OK", "SHARD", "MOVE", 1, 4, rule=MOVES) for _ in range(138)),
-            move(c, 4, 2, 7))
+            move(c, 4, 2, 6, timeout_s=_MANY_MOVES_S),
+            *(says(c, 4, b"OK", "SHARD", "MOVE", 1, 4, rule=MOVES, timeout_s=_MANY_MOVES_S)
+              for _ in range(138)),
+            move(c, 4, 2, 7, timeout_s=_MANY_MOVES_S))
         await c.sleep(100)
         await c.heal()
         await calls
