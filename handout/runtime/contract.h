@@ -42,6 +42,10 @@ bool conclave_sleep_wrapped(void);
 void *conclave_spawner(void);
 const char *conclave_fired_reason(void);
 
+/* If the simulator has set it, it is called by each wait that begins under a
+ * token that has fired. */
+extern void (*conclave_on_cancelled_wait)(void);
+
 /* Does not follow a link that is a small number or is misaligned. */
 static inline bool contract_is_linked(const struct list *head)
 {

@@ -17,6 +17,7 @@ class Defect(str, enum.Enum):
     BAD_CALL = "bad-call"
     BAD_FREE = "bad-free"
     BAD_POINTER = "bad-pointer"
+    CANCELLED_LOOP = "cancelled-loop"
     COROUTINE_LIMIT = "coroutine-limit"
     DIVISION_BY_ZERO = "division-by-zero"
     ENDLESS_APPLY = "endless-apply"
@@ -49,7 +50,8 @@ class Defect(str, enum.Enum):
         return self in (Defect.LOOP, Defect.ZERO_WAIT, Defect.FLOOD,
                         Defect.MEMORY_LIMIT, Defect.COROUTINE_LIMIT,
                         Defect.ENDLESS_APPLY, Defect.ENDLESS_DISK,
-                        Defect.ENDLESS_SNAPSHOT, Defect.ALLOCATING_LOOP)
+                        Defect.ENDLESS_SNAPSHOT, Defect.ALLOCATING_LOOP,
+                        Defect.CANCELLED_LOOP)
 
 
 _HINTS = {
@@ -72,6 +74,9 @@ _HINTS = {
     Defect.BAD_POINTER:
         "Look for a pointer that is uninitialized, was freed, or was kept "
         "across an await_ call during which the object moved in memory.",
+    Defect.CANCELLED_LOOP:
+        "Check the result of the wait, and leave the loop unless it is OK. To "
+        "wait although the token has fired, call co_use(NULL) first.",
     Defect.COROUTINE_LIMIT:
         "Look for a loop that spawns without waiting, and for coroutines that "
         "wait for something that never happens.",

@@ -16,6 +16,7 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import Collection, Dict, List, Optional, Sequence
 
+from ..common.defects import Defect
 from ..common.failure import CRASHED
 from ..course import tasks
 from ..course.results import Frontier, LabResult, Run, TestResult, Work
@@ -62,7 +63,8 @@ def assess(lab: LabResult, student: Student) -> LabResult:
     verdicts = _verdicts(lab)
     stub = _unchecked_stub(lab, work, step, earlier, verdicts)
     sign = Work.STUB if stub else work.by_step.get(step.label, Work.EDITED)
-    if test.headline.status == CRASHED or test.verdict.ran_away:
+    if (test.headline.status == CRASHED or test.verdict.ran_away) \
+            and not _only_ignores_cancellation(test):
         sign = Work.UNCHANGED if sign is Work.STUB else Work.EDITED
     if student.is_verbose or sign is Work.UNKNOWN and not student.is_local:
         sign = Work.EDITED  # Feedback must explain every point that is lost.
@@ -84,9 +86,14 @@ def settle(lab: LabResult) -> LabResult:
     if lab.frontier is None or lab.frontier.work is not Work.UNKNOWN:
         return lab
     test = test_of(lab)
-    if test.location or test.culprit:
+    if test.location and not _only_ignores_cancellation(test) or test.culprit:
         return replace(lab, frontier=replace(lab.frontier, work=Work.EDITED))
     return _waiting(lab, [*lab.waiting_steps, lab.frontier.step])
+
+
+def _only_ignores_cancellation(test: TestResult) -> bool:
+    """Correct code may do that until the step that handles cancellation."""
+    return test.verdict.defect is Defect.CANCELLED_LOOP
 
 
 def is_waiting(lab: LabResult) -> bool:

@@ -58,6 +58,7 @@ class Slips(unittest.TestCase):
                            "cancel_fire(co_token(), CANCELLED);\n        "
                            f"{loop}\n    uint64_t due_us")
         self.assertEqual(text.count(loop), 1, text)
+        self.assertIn("it began 2000000 waits", text)  # and not: after 5 s
         self.assertIn("its cancel token has fired, so each wait returns "
                       "CANCELLED at once", text)
 

@@ -12,6 +12,7 @@
 #define KEPT_LINES      20000
 #define MAX_LINES       1000000
 #define MAX_WRITES      100000
+#define MAX_CANCELLED   2000000 /* waits that end at once */
 #define MAX_GROWTH_MB   256
 #define FEW_ALLOCATIONS 100 /* they are no loop, however large they are */
 
@@ -40,6 +41,7 @@
 static struct {
     unsigned lines;
     unsigned writes;
+    unsigned cancelled_waits;
     uint64_t allocations;
     size_t first_bytes; /* of the heap, when the upcall began */
 } upcall;
@@ -91,20 +93,30 @@ static void on_snapshot_piece(uint64_t chunks, uint64_t bytes)
     guest_end(END_WRONG, "endless-snapshot", how);
 }
 
-void runaway_watch_snapshots(struct host *host)
+static void on_cancelled_wait(void)
 {
-    void (**hook)(uint64_t, uint64_t) = image_symbol(
-        host->image, "conclave_on_snapshot_piece");
+    if (++upcall.cancelled_waits == MAX_CANCELLED)
+        stop("cancelled-loop", "began", MAX_CANCELLED, "waits");
+}
 
-    if (hook != NULL)
-        *hook = on_snapshot_piece;
+void runaway_set_hooks(struct host *host)
+{
+    void (**snapshot_hook)(uint64_t, uint64_t) = image_symbol(
+        host->image, "conclave_on_snapshot_piece");
+    void (**wait_hook)(void) = image_symbol(host->image,
+                                            "conclave_on_cancelled_wait");
+
+    if (snapshot_hook != NULL)
+        *snapshot_hook = on_snapshot_piece;
+    if (wait_hook != NULL)
+        *wait_hook = on_cancelled_wait;
 }
 
 void runaway_begin(struct host *host)
 {
     uint64_t gap_us = host->world->now_us - host->woken_us;
 
-    upcall.lines = upcall.writes = 0;
+    upcall.lines = upcall.writes = upcall.cancelled_waits = 0;
     upcall.allocations = 0;
     upcall.first_bytes = heap_bytes(host);
     host->woken_us = host->world->now_us;

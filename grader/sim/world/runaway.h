@@ -24,8 +24,9 @@ struct disk_burst {
 };
 
 /* Call it after the node's code is loaded. It stops a snapshot that grows far
- * beyond the node's memory, even if the node waits between its chunks. */
-void runaway_watch_snapshots(struct host *host);
+ * beyond the node's memory, even if the node waits between its chunks, and a
+ * loop that keeps waiting under a cancel token that has fired. */
+void runaway_set_hooks(struct host *host);
 
 /* Call it whenever the node begins to run. */
 void runaway_begin(struct host *host);
