@@ -30,8 +30,8 @@ class Failed(NamedTuple):
 
 
 class FailedSeeds(PlainSeeds):
-    """Starts each test at the seed with which it failed. A step's check that the
-    explanation adds has not failed before."""
+    """Starts each test at the seed with which it failed. A step's check
+    that the explanation adds has not failed before."""
 
     def __init__(self, seeds: Dict[str, int]):
         super().__init__(1)

@@ -6,7 +6,7 @@ MEMORY_CHECKS = "CONCLAVE_MEMORY_CHECKS"
 SUSPECTS = "CONCLAVE_SUSPECTS"  # also the other extra runs
 STEPS = "CONCLAVE_STEPS"  # the step debugger's recording
 ALL = MEMORY_CHECKS, SUSPECTS, STEPS
-# The list for --failed. It is off in a check that the student has not asked for.
+# The list for --failed. It is off in a check that nobody has asked for.
 LAST_FAILURES = "CONCLAVE_LAST_FAILURES"
 
 

@@ -34,7 +34,8 @@ def explained(test: TestResult, sources: Sources) -> TestResult:
     # The log of a node that crashed ends with its backtrace.
     frames = [line for lines in test.logs.values() for line in lines
               if _IS_FRAME.match(line)]
-    bug = Bug.parse(" /".join([test.observed, *frames]), sources, test.verdict.defect)
+    bug = Bug.parse(" /".join([test.observed, *frames]), sources,
+                    test.verdict.defect)
     recurses = bug.detail == RECURSION  # then any line may be the innermost
     first = bug.stack[0] if bug.stack else bug.spawner
     if first is None or not recurses and observed[0][:2] != first[:2]:

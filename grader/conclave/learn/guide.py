@@ -129,11 +129,14 @@ class StudentGuide(Guide):
         if not progress.is_checked(own) and switches.is_on(switches.SUSPECTS):
             with contextlib.suppress(KeyboardInterrupt):  # The report follows.
                 self.show_progress(f"checking {step.name}")
-                outcome = check.run(self.root, self.submission,
-                                    [step.id, "--world=sim", "--no-memory-checks"],
-                                    switched_off=[switches.LAST_FAILURES])
+                outcome = check.run(
+                    self.root, self.submission,
+                    [step.id, "--world=sim", "--no-memory-checks"],
+                    switched_off=[switches.LAST_FAILURES])
                 progress.record(outcome.passed)
-        return progress.verdict(own).passed if progress.is_checked(own) else None
+        if not progress.is_checked(own):
+            return None
+        return progress.verdict(own).passed
 
     def below(self, lab: LabResult, step: Optional[Task],
               failure: Optional[TestResult], checked: Collection[str] = ()
@@ -207,10 +210,12 @@ class StudentGuide(Guide):
         ordered = candidates(progress, current)
         if current:
             ordered[:0] = [*progress.earlier(current), current]
-        ordered = [other for other in ordered if other.id not in seen - incomplete
-                   and (other.is_assigned or current and not current.is_assigned)
-                   and (self.submission / other.folder).is_dir()]
-        if place := self._first_open(progress, ordered, seen, self._whole(grade)):
+        ordered = [
+            other for other in ordered if other.id not in seen - incomplete
+            and (other.is_assigned or current and not current.is_assigned)
+            and (self.submission / other.folder).is_dir()]
+        place = self._first_open(progress, ordered, seen, self._whole(grade))
+        if place:
             return place
         from . import choices
         if has_extras(progress) and choices.unfinished(progress):
@@ -219,8 +224,9 @@ class StudentGuide(Guide):
         return Place(action="pack your work.", command="make submission") \
             if is_workspace else None
 
-    def _first_open(self, progress: Progress, steps: List[Step], seen: Set[str],
-                    graded_labs: Collection[str]) -> Optional[Place]:
+    def _first_open(self, progress: Progress, steps: List[Step],
+                    seen: Set[str], graded_labs: Collection[str]
+                    ) -> Optional[Place]:
         """A step that may be written already is checked before it is named."""
         for _ in range(_MAX_CHECKS):
             step = progress.first_open(steps, is_final=True)

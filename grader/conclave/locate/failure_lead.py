@@ -104,7 +104,8 @@ def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Optional[Lead]:
         if function in other.new_code and other.line > step.line and \
                 telling.is_written(lab, other):
             return Lead(other, f"{frontier_sentence(lab)} The report's call "
-                               f"stack has {function[1]}, which {other.name} adds.")
+                               f"stack has {function[1]}, which "
+                               f"{other.name} adds.")
     return None
 
 

@@ -132,7 +132,8 @@ def _at(step: Task, reason: str, learn: str) -> Place:
                  command=learn and f"{learn} TASK={step.name}")
 
 
-def _at_failure(lab: LabResult, test: TestResult, guide: Guide, learn: str) -> Place:
+def _at_failure(lab: LabResult, test: TestResult, guide: Guide, learn: str
+                ) -> Place:
     if lead := failure_lead.of(lab, test):
         step = lead.step
         for later in lead.later:

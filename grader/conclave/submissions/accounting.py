@@ -195,7 +195,8 @@ class _Accounting:
         causes = []
         for refusal in self._salvage.refused.get(file, ()):
             if refusal.kind is Kind.RESERVED:
-                causes.append(self._collisions.of_reserved(file, refusal.name, refusal.why))
+                causes.append(self._collisions.of_reserved(
+                    file, refusal.name, refusal.why))
             else:
                 causes.append(Cause(
                     f"it {refusal.text}", "Fix this so that the file can be "

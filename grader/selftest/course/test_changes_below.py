@@ -33,8 +33,9 @@ class ChangesBelow(unittest.TestCase):
 
     def test_a_correct_variant_is_graded_with_the_earlier_labs(self):
         done = subprocess.run(
-            [sys.executable, "-m", "conclave.bugs.soak", "membership/stages_below",
-             "--public", "--secrets", "1", "--variant-secrets", "0", "--seeds", "1"],
+            [sys.executable, "-m", "conclave.bugs.soak",
+             "membership/stages_below", "--secrets=1", "--variant-secrets=0",
+             "--seeds=1"],
             cwd=ROOT / "grader", capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertIn("0 of 1 results failed", done.stdout)

@@ -213,7 +213,8 @@ class Reports(unittest.TestCase):
             self.assertEqual(bool(defect.hint), defect is not Defect.NONE)
 
     def test_recursion_shows_the_call_wherever_the_stack_ends(self) -> None:
-        test = failure("any words", 4, *[6, 8] * 10, defect=Defect.STACK_OVERFLOW)
+        test = failure("any words", 4, *[6, 8] * 10,
+                       defect=Defect.STACK_OVERFLOW)
         self.assertEqual(test.location, "mine/1-rpc/rpc.c:8")
         self.assertEqual(test.diagnosis[0], "stack overflow (recursion)")
 

@@ -100,7 +100,8 @@ class LegalPeers(unittest.TestCase):
 
     def test_a_schedules_steps_have_a_crash_and_no_second_kill(self):
         ends = [(at_us, 1, sim_node.ending("killed", how)) for at_us, how in (
-            (1000, "killed"), (2000, "crashes right after it sent a frame /point=send"))]
+            (1000, "killed"),
+            (2000, "crashes right after it sent a frame /point=send"))]
         run = sim_replay.SeedRun(
             types.SimpleNamespace(nodes={}, ends=ends,
                                   record=types.SimpleNamespace(violations=[])),

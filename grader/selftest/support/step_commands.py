@@ -114,7 +114,8 @@ class Commands:
         into = self._options.directory
         if into is None:
             return ["write needs a step and a directory"]
-        step_costs.write_labs(self._cuts, self._cuts.after(self._steps[-1].label), into)
+        files = self._cuts.after(self._steps[-1].label)
+        step_costs.write_labs(self._cuts, files, into)
         return []
 
     def walk(self) -> Iterator[str]:

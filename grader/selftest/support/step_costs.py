@@ -1,4 +1,5 @@
-"""`steps cost`: the CPU time of a lab's grade at each step, as a ratio to the finished lab's."""
+"""`steps cost`: the CPU time of a lab's grade at each step, as a ratio to
+the finished lab's."""
 
 from __future__ import annotations
 
@@ -20,8 +21,9 @@ MAX_RATIO = 2
 _STEPS_PER_BASELINE = 8  # A machine's speed drifts.
 
 
-def write_labs(cuts: Tasks, files: Mapping[str, str], into: pathlib.Path) -> None:
-    """Writes the solutions of the earlier labs, and `files` as the lab itself."""
+def write_labs(cuts: Tasks, files: Mapping[str, str], into: pathlib.Path
+               ) -> None:
+    """Writes the earlier labs' solutions, and `files` as the lab itself."""
     for name in discover.stages_of(cuts.lab.parent, cuts.lab.name):
         for path in ROOT.glob(f"solution/[0-9]*-{name}"):
             (into / path.name).mkdir(parents=True, exist_ok=True)
@@ -43,22 +45,27 @@ class _Grader:
                          f"--submission={self._labs}", "--no-reuse"]
         if is_official:
             (work / "secret").write_text("the secret of this measurement")
-            self._command += ["--official", "--allow-weak-sandbox", f"--secret={work}/secret"]
+            self._command += ["--official", "--allow-weak-sandbox",
+                              f"--secret={work}/secret"]
 
     def seconds(self, label: str) -> float:
-        """Grades the model answer after a step. The lab is always compiled again."""
+        """Compiles and grades the model answer after a step."""
         self._count += 1
-        write_labs(self._cuts, {name: f"{text}/* Grade {self._count}. */\n" for name, text
-                                in self._cuts.after(label).items()}, self._labs)
+        files = {name: f"{text}/* Grade {self._count}. */\n"
+                 for name, text in self._cuts.after(label).items()}
+        write_labs(self._cuts, files, self._labs)
         began = _cpu_seconds()
-        done = subprocess.run(self._command, cwd=ROOT, capture_output=True, text=True,
-                              env={**os.environ, "CCACHE_DISABLE": "1"})
+        done = subprocess.run(
+            self._command, cwd=ROOT, capture_output=True, text=True,
+            env={**os.environ, "CCACHE_DISABLE": "1"})
         if done.returncode > 1:
-            raise BadEdit(f"step {label} gets no grade:\n{done.stdout[-2000:]}{done.stderr}")
+            raise BadEdit(f"step {label} gets no grade:\n"
+                          f"{done.stdout[-2000:]}{done.stderr}")
         return _cpu_seconds() - began
 
 
-def check(cuts: Tasks, labels: Sequence[str], is_official: bool) -> Iterator[str]:
+def check(cuts: Tasks, labels: Sequence[str], is_official: bool
+          ) -> Iterator[str]:
     """Prints each step's cost, and yields the steps that cost too much."""
     finished = cuts.labels[-1]
     with tempfile.TemporaryDirectory() as work:
@@ -69,7 +76,8 @@ def check(cuts: Tasks, labels: Sequence[str], is_official: bool) -> Iterator[str
                 baseline = grader.seconds(finished)
             seconds = grader.seconds(label)
             text = (f"{label} takes {seconds:.1f} CPU seconds, or "
-                    f"{seconds / baseline:.2f} times the finished lab's {baseline:.1f}")
+                    f"{seconds / baseline:.2f} times the finished lab's "
+                    f"{baseline:.1f}")
             if seconds > MAX_RATIO * baseline:
                 yield text
             else:

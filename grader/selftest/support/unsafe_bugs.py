@@ -119,7 +119,8 @@ class UnsafeHunt(hunt.Hunt):
         return test.points > 0 and (
             bug.name != CONTROL or test_id(course.lab, test) in bug.caught_by)
 
-    def _plant(self, bug: Planted, bench: pathlib.Path, tests: Sequence[Test]) -> str:
+    def _plant(self, bug: Planted, bench: pathlib.Path, tests: Sequence[Test]
+               ) -> str:
         for into in self.folder / bug.name, bench:
             shutil.rmtree(into, ignore_errors=True)
             for folder, files in self._code[bug.name].items():

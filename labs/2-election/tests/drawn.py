@@ -143,13 +143,14 @@ class Model:
             request = await seat.asked_for_vote(SOON_S)
             patience = Patience(SOON_S)
             while term_of(request) <= self.term:
-                self.c.check(not patience.over(), rule=ALL, node=1,
-                             expected="node 1 starts an election in a term above "
-                                      f"{self.term}, which a peer has told it",
-                             observed=f"after {SOON_S:g} s, it still requests votes "
-                                      f"in term {term_of(request)}",
-                             hint="Adopt a higher term from a reply too, also if "
-                                  "that reply's election is over.")
+                self.c.check(
+                    not patience.over(), rule=ALL, node=1,
+                    expected="node 1 starts an election in a term above "
+                             f"{self.term}, which a peer has told it",
+                    observed=f"after {SOON_S:g} s, it still requests votes "
+                             f"in term {term_of(request)}",
+                    hint="Adopt a higher term from a reply too, also if that "
+                         "reply's election is over.")
                 request = await seat.asked_for_vote(SOON_S)
             asked[seat.id] = request
         self.check_request(next(
