@@ -196,6 +196,14 @@ class Trials(unittest.TestCase):
                 for words in ((), ("without=commits,served",)))
             self.assertEqual(whole, short)
 
+    def test_that_wait_begins_again_with_each_reply_of_a_slow_store(self):
+        whole, short = (
+            re.search(r"PASS .*", self.explore_faulty(
+                "store", "3-replication", "await_leadership",
+                "int await_sleep(uint32_t); await_sleep(900);", [],
+                "hashes=1", *words))[0] for words in ((), ["without=served"]))
+        self.assertEqual(whole, short)
+
     def test_without_syncs_nothing_passes(self):
         with tempfile.TemporaryDirectory() as scratch:
             nodes = self.without_syncs(os.path.join(scratch, "unsynced"))
