@@ -47,8 +47,8 @@ class Remedies(unittest.TestCase):
     def test_a_reserved_name_gets_one_remedy(self):
         entry, = self.problems(
             {"x.c": "int node_id(void) { return 1; }\n"},
-            f"own/obj/{LAB}/x.c.o defines node_id(): the kit has it; make "
-            "yours static [reserved:node_id]\n")
+            f"own/obj/{LAB}/x.c.o defines node_id(): the kit has it "
+            "[reserved:node_id]\n  Make yours static, or rename it.\n")
         self.assertRegex(entry.reason, "the kit has it$")
         self.assertRegex(entry.remedy, "^Rename yours")
 

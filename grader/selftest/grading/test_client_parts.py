@@ -335,7 +335,8 @@ class Ends(unittest.TestCase):
         for line in lines:
             log.add(process.LogLine(0, line))
         ended = SimpleNamespace(status=status, log=log, flooded=False, over="")
-        return process.explain_end(ended, pathlib.Path("/no/such/node"))
+        ending = process.explain_end(ended, pathlib.Path("/no/such/node"))
+        return ending.crashed, ending.text
 
     def test_the_call_is_named_if_its_host_has_said_it(self):
         for call in ("kill()", "system call 321"):
