@@ -19,6 +19,10 @@ WARNING_ROWS = 14            # if the warnings end the report
 WARNING_ROWS_BEFORE_FAILURE = 8
 
 _IS_FRAME = re.compile(r"\s+(\w+ )?at ")
+# Any run stops at the faulty line of these, so a sanitizer adds nothing. It
+# does add to a damaged block, which other runs notice only when it is freed.
+_STOP_AT_ONCE = (Defect.ASSERTION, Defect.BAD_CALL, Defect.DIVISION_BY_ZERO,
+                 Defect.NULL_POINTER, Defect.STACK_OVERFLOW)
 
 
 def explained(test: TestResult, sources: Sources) -> TestResult:
@@ -65,7 +69,8 @@ def _located(test: TestResult, bug: Bug) -> TestResult:
 
 def blamed(test: TestResult, bug: Bug) -> TestResult:
     """Explains a failure by a memory bug that its rerun showed."""
-    if test.location and bug.defect and bug.defect is test.verdict.defect:
+    if (test.location and bug.defect is test.verdict.defect
+            and bug.defect in _STOP_AT_ONCE):
         return test  # the graded run has shown the same crash
     title = textwrap.wrap(bug.title, WIDTH)
     return _located(test, bug).but(

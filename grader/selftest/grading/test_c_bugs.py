@@ -331,6 +331,14 @@ class Memory(Planted):
                           "allocated at " + self.line("allocated"),
                           "hint Free each block exactly once")
 
+    def test_an_overflow_that_free_notices_leads_to_the_write(self):
+        self.plant("static char *volatile block;\nstatic void planted(void)\n"
+                   "{\n    block = malloc(8); /* allocated */\n"
+                   "    block[8] = 1; /* written */\n"
+                   "    free(block);\n}")
+        self.assert_shows(self.grade(), "cause .* at " + self.line("written"),
+                          "allocated at " + self.line("allocated"))
+
     def test_memory_that_is_still_reachable_is_no_leak(self):
         self.plant(KEPT)
         self.assertNotIn("warning", self.grade(*PART_A))
