@@ -10,7 +10,9 @@ import pathlib
 import re
 import shutil
 import subprocess
-from typing import Dict, List, Sequence
+from typing import Dict, List, Sequence, Tuple
+
+from ..common.defects import Defect
 
 _FRAME = re.compile(r"^(?P<program>\S+)\((?P<name>[\w.]*)"
                     r"\+0x(?P<offset>[0-9a-f]+)\)\s*\[")
@@ -19,13 +21,23 @@ _MAX_FRAMES = 64
 _HANDLER = re.compile(r", uv/watch\.c:")       # what prints the backtrace
 _REFUSED = "refused: "  # before a backtrace
 _STUDENTS = re.compile(r", \d+-\w+/[^/]+$")  # in a lab's folder
+_TAGS = {" [bad-call]": Defect.BAD_CALL,  # handout/uv/watch.h
+         " [stack-overflow]": Defect.STACK_OVERFLOW}
+
+
+def untagged(text: str) -> Tuple[str, Defect]:
+    """A line without the tag by which the host names a crash's kind."""
+    for tag, defect in _TAGS.items():
+        if text.endswith(tag):
+            return text.removesuffix(tag), defect
+    return text, Defect.NONE
 
 
 def readable(texts: Sequence[str], program: pathlib.Path) -> List[str]:
     """A log with its backtraces in words, where they can be had."""
     places = _places(texts, program)
     shown = []
-    for text in texts:
+    for text, _ in map(untagged, texts):
         found = _FRAME.match(text)
         if not places:
             shown.append(text)

@@ -320,6 +320,11 @@ class Backtraces(unittest.TestCase):
         self.assertEqual(backtrace._faulted([handler, *system, ours],
                                             program), "")
 
+    def test_a_log_is_shown_without_the_tag_of_its_crash(self):
+        said = "crashed: SIGSEGV: stack overflow in coroutine 'serve'"
+        self.assertEqual(backtrace.readable([f"{said} [stack-overflow]"],
+                                            pathlib.Path("/no/such/node")), [said])
+
     def test_without_frames_a_log_stays_as_it_is(self):
         lines = ["ready", "crashed: SIGSEGV", "node(+0x12) [no"]
         program = pathlib.Path("/no/such/node")
