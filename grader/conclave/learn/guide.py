@@ -6,6 +6,7 @@ locate/locating.py asks these questions, and explains each of them.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import pathlib
 from dataclasses import dataclass, field, replace
 from typing import (TYPE_CHECKING, Callable, Collection, Dict, List, Mapping,
@@ -178,7 +179,8 @@ class StudentGuide(Guide):
         args = [step.id, "--world=sim"]
         with contextlib.suppress(KeyboardInterrupt):
             self.show_progress(f"examining {step.name}")
-            outcome = check.run(self.root, self.submission, args)
+            outcome = check.run(self.root, self.submission, args,
+                                switched_off=[switches.LAST_FAILURES])
             parts = [Part(*fields) for fields in outcome.parts
                      if fields[0] != "hint"]
             return [line.text for line in fitting.fit(parts, *_REPORT_SIZE)]
@@ -228,7 +230,7 @@ class StudentGuide(Guide):
                     seen: Set[str], graded_labs: Collection[str]
                     ) -> Optional[Place]:
         """A step that may be written already is checked before it is named."""
-        for _ in range(_MAX_CHECKS):
+        for checks in itertools.count():
             step = progress.first_open(steps, is_final=True)
             if step is None:
                 return None
@@ -238,6 +240,8 @@ class StudentGuide(Guide):
                     or not progress.code(step.folder).is_started \
                     or step.new_code and not is_written:
                 return place
+            if checks == _MAX_CHECKS:
+                break
             passes = self._verdict(step.task)
             if passes is None and is_written:
                 break
