@@ -78,7 +78,8 @@ def _write_events(run: FailedRun, last_number: int) -> List[Event]:
         if is_done:
             written = number, placement
         applied = call.reply or call.request
-        events.append(Event(applied.time_us, node, text))
+        events.append(Event(applied.time_us, node, text,
+                            request=f"{node} {value!r}"))
         if is_done and number == last_number:
             break
     return events

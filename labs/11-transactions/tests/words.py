@@ -173,7 +173,7 @@ async def transact(c: Any, node: int, *commands: Sequence[Any],
         return GONE
     text = " ; ".join(" ".join(map(str, one)) for one in commands)
     c.note(f"node {node}: " + f"WATCH {' '.join(watches)} ; " * bool(watches)
-           + f"MULTI {text} -> {reply!r}")
+           + f"MULTI {text} -> {reply!r}", request=text)
     return reply
 
 

@@ -64,7 +64,8 @@ def _check(c: Cluster, node: int, before: Optional[bytes],
     if not is_wrong_value(wanted, found):
         return
     for words, answer in zip(commands, replies):
-        c.note(f"pipelined: {describe(words)} -> {describe_reply(answer)}")
+        c.note(f"pipelined: {describe(words)} -> {describe_reply(answer)}",
+               request=describe(words))
     c.check(False, node=node, violates=unsafe_if(c, True),
             subject=subject_of(read),
             expected=f"after {' and '.join(map(describe, commands[:-1]))}, "

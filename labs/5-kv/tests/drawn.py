@@ -67,7 +67,7 @@ class Drawn:
         self.model.answered(self.c.now_ms())
         for words, reply in zip(commands, replies):
             self.c.note(f"pipelined: {describe(words)} -> "
-                        f"{describe_reply(reply)}")
+                        f"{describe_reply(reply)}", request=describe(words))
             self.judge(words, reply)
 
     def versions(self, keys: Sequence[str]) -> List[int]:

@@ -254,7 +254,8 @@ class Stalls:
         replies = [await client.reply(BUDGET_MS / 1000)
                    for _ in one.commands]
         client.close()
-        self.c.note(f"{one.text()} -> {describe_reply(replies[-1])}")
+        self.c.note(f"{one.text()} -> {describe_reply(replies[-1])}",
+                    request=one.text())
         return replies[-1]
 
     async def _replies(self, when: str, hint: str) -> List[Any]:

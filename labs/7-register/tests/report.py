@@ -81,7 +81,7 @@ def _event(calls: List[Call]) -> Event:
                  f"node {first.frm} sends {_request(calls[0])} -> {replies}"
                  + (f" ({len(calls)} requests)"
                     if len(calls) > len(last) else ""),
-                 calls[0].frames)
+                 calls[0].frames, request=f"{first.frm} {_request(calls[0])}")
 
 
 def history(run: FailedRun) -> Optional[History]:
