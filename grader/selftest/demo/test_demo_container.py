@@ -19,19 +19,6 @@ SLOW = 2
 TEXT_OFFSET = 100
 
 
-def free_first_port():
-    """A port such that the demo's two ranges are free. It is below the blocks
-    that tests claim."""
-    for port in range(ports.LOWEST_PORT - 1000, 2000, -250):
-        try:
-            for offset in (*range(-1, 9), *range(100, 109)):
-                socket.create_server(("127.0.0.1", port + offset)).close()
-            return port
-        except OSError:
-            continue
-    raise OSError("no free ports")
-
-
 def first_line(port, request):
     with socket.create_connection(("127.0.0.1", port), 120) as connection:
         connection.sendall(request)
@@ -43,7 +30,10 @@ class DemoInContainer(unittest.TestCase):
     def test_the_host_reaches_the_page_and_the_nodes(self):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
-        scratch, port = pathlib.Path(directory.name), free_first_port()
+        block = ports.claim(TEXT_OFFSET + 10)
+        self.addCleanup(block.close)
+        # The page's port is the one before the first node's.
+        scratch, port = pathlib.Path(directory.name), block.ports[1]
         fake_engine.install(scratch, "engine")
         demo = subprocess.Popen(
             ["grader/container", "demo", f"PORT={port}", "NODES=3",
