@@ -152,7 +152,8 @@ class Keepalive(WithNode):
 
     def test_other_frames_pass_wherever_the_bytes_are_cut(self):
         """Lab 1 answers a PING on any stream, which shows what it received."""
-        stream = self.accept(self.start(f"keepalive_ms 5\n{CALM}"))
+        # With pre_vote, the node would send a request of its own at its start.
+        stream = self.accept(self.start(f"keepalive_ms 5\npre_vote 0\n{CALM}"))
         stream.sendall(frame(PING, 0, 7))  # The node must first write a frame.
         self.assertEqual(read_frame(stream), (PONG, 0, 7))
         kind, method, host_call = read_frame(stream)
