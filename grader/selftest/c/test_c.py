@@ -5,7 +5,7 @@ import unittest
 
 import c_programs
 
-QUICK = 7
+QUICK = 6
 
 
 class Programs(unittest.TestCase):

@@ -9,7 +9,7 @@ from c_programs import BUILD, built, paths
 from full_run import IS_FULL, only_in_full_run
 from paths import ROOT
 
-SLOW = 77
+SLOW = 64
 SAMPLE = "co_test", "event_test", "wire_test"  # for clang and Valgrind in CI
 
 

@@ -17,7 +17,7 @@ from adapters.text import render as render_text
 from adapters.shown import STAFF, Shown, look
 from paths import ROOT
 
-SLOW = 2
+SLOW = 3
 NUMBERS = (int, float)
 
 

@@ -13,7 +13,7 @@ from class_results import Results
 from classroom.intake import download, entries, unpack
 from paths import ROOT
 
-SLOW = 11
+SLOW = 8
 MEMORY_BYTES, CPU_S = 500 << 20, 30
 
 

@@ -10,7 +10,7 @@ from classroom.marks import doubts
 from conclave.course import course_file
 from paths import ROOT
 
-SLOW = 8
+SLOW = 3
 COURSE = """[course]
 question_points = 0
 zone = {zone}

@@ -19,7 +19,7 @@ from intake_class import COURSE, IntakeClass
 from packing import overview
 from paths import ROOT
 
-SLOW = 6
+SLOW = 5
 BOOK = ("Student,ID,Section,Lab 1 (51)\nPoints Possible,,,32\n"
         '"Alder, Ann",101,A,\n"Birch, Bob",102,A,\n')
 BRIGHTSPACE = "OrgDefinedId,Username,Name,End-of-Line Indicator\n"

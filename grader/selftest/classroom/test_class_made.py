@@ -10,7 +10,7 @@ import unittest
 
 from paths import ROOT, SELFTEST
 
-SLOW = 10
+SLOW = 11
 REFUSED = ["dora", "egon", "farida", "jan", "ulf", "vera"]
 
 

@@ -19,7 +19,7 @@ from full_run import IS_FULL, only_in_full_run
 from paths import ROOT, SUPPORT
 from previous_kit import WITH_COURSE_FILES
 
-SLOW = 59
+SLOW = 51
 COMMITS = released_kits.commits("1.1")
 GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
              "    Points Possible,,,,2.00\n"

@@ -11,7 +11,7 @@ from classroom.common.trouble import Trouble
 from classroom.roster import people
 from paths import ROOT
 
-SLOW = 2
+SLOW = 3
 COMMAND = ROOT / "grader" / "grade-class"
 WORKSHEET = (
     'Identifier,"Full name","Email address",Status,Grade,"Maximum Grade",'

@@ -13,7 +13,7 @@ import zipfile
 from classroom.intake import content, entries, lab_of_file, unpack
 from paths import ROOT
 
-SLOW = 4
+SLOW = 3
 STAGES = tuple(sorted(path.parent.name for path in
                       ROOT.glob("labs/*/lab.mk")))
 ROUNDS = 100

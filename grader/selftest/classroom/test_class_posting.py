@@ -16,7 +16,7 @@ from classroom.intake import answers, download, entries, unpack
 from conclave.course import course_file, syllabus
 from paths import ROOT
 
-SLOW = 3
+SLOW = 4
 GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
              "    Points Possible,,,,10.00\n"
              '"Alder, Ada",1,aa,A,{}\n"Birch, Bob",2,bb,A,{}\n'

@@ -12,7 +12,7 @@ from class_results import Results, one_lab, one_test
 from classroom.results import store
 from full_run import IS_FULL
 
-SLOW = 1
+SLOW = 2
 # Markers: days late after each member's extension, and interview points.
 DAYS = {"ann": "23", "bob": "17"}
 INTERVIEW = {"ann": "7.31", "bob": "6.47"}

@@ -11,7 +11,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 38
+SLOW = 43
 
 from classroom.results import store
 

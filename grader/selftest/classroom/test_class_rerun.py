@@ -11,7 +11,7 @@ from classroom.results import store
 from conclave.bugs import planted
 from paths import ROOT
 
-SLOW = 10
+SLOW = 12
 TESTS = "one_vote_a_term", "own_vote_survives_crash", "vote_survives_crash"
 
 

@@ -20,7 +20,7 @@ from unittest import mock
 import preloaded
 from paths import ROOT, SUPPORT
 
-SLOW = 24
+SLOW = 19
 
 from classroom import cli
 from classroom.grading import grading

@@ -12,7 +12,7 @@ from conclave.course import discover, tasks
 from intake_class import COURSE, IntakeClass
 from paths import ROOT
 
-SLOW = 2
+SLOW = 3
 LAB = ROOT / "labs/2-election"
 
 

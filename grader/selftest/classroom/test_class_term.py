@@ -16,7 +16,7 @@ from classroom.reports import similarity, terms
 from classroom.results import store
 from paths import SUPPORT
 
-SLOW = 1
+SLOW = 2
 DUE = "2026-10-01T12:00:00Z"
 
 

@@ -18,7 +18,7 @@ from schedule_terms import ScheduleTerm
 from term_clones import CloneTerm
 from term_slips import SlipperyTerm
 
-SLOW = 51
+SLOW = 62
 
 
 def run_terms(test, kind, usual, step, cases):

@@ -21,7 +21,7 @@ from conclave.submissions import packed_documents
 from intake_class import COURSE, IntakeClass
 from paths import ROOT
 
-SLOW = 11
+SLOW = 13
 FIND_COPIES = similarity.find
 TEMPLATE = (ROOT / "labs/1-rpc/answers.md").read_text()
 ANSWERED = TEMPLATE.replace("(Write your answer here.)", "Because.")

@@ -17,7 +17,7 @@ from packing import archive, autograders, leaks
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 39
+SLOW = 38
 # The guidance, the form of lab 1, the student's design, and who grades.
 COURSES = (("guided", "own", "skeleton", "class"),
            ("guided", "objects", "free", "platform"),

@@ -8,7 +8,7 @@ import sample_course
 from class_results import Results
 from paths import ROOT
 
-SLOW = 15
+SLOW = 16
 TEXT = (ROOT / "docs/first-lab.md").read_text()
 
 

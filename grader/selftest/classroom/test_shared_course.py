@@ -12,7 +12,7 @@ from staff_server import (ASSISTANT, CLASS, CLOSED, EVERYONE, INSTRUCTOR, LABS,
                           PRIVATE, STAFF, STUDENT, Directory, Server, as_user,
                           make_directory, readable, tree)
 
-SLOW = 16
+SLOW = 17
 SEEDS = int(os.environ.get("STAFF_SEEDS", 1))
 UMASKS = 0o000, 0o002, 0o022, 0o027, 0o077
 FOR_ASSISTANT = f"u:{ASSISTANT}:rwx,d:u:{ASSISTANT}:rwx"

@@ -17,7 +17,7 @@ from paths import ROOT, SUPPORT
 
 PAGE = ROOT / "docs" / "spreading.md"
 FAKE = SUPPORT / "fake_grade.py"
-SLOW = 22
+SLOW = 23
 LIMIT_S = 600
 COMMAND = f"""#!/bin/sh
 case "$*" in *--report*) exec python3 -B {ROOT}/grader/grade-class "$@";; esac

@@ -17,7 +17,7 @@ from full_run import IS_FULL
 from paths import ROOT
 from task_cuts import reference_tasks
 
-SLOW = 14
+SLOW = 13
 FOLDER = "17-broadcast"
 FILES = {"A": "fifo.c", "B": "causal.c", "C": "total.c", "D": "audit.c"}
 STEPS = {"A": [1, 2, 3, 4, 5], "B": [6, 7], "C": [8], "D": [9, 10, 11]}

@@ -24,7 +24,7 @@ from conclave.course import discover
 from conclave.course.results import TestResult
 from conclave.engine.trial import Trial
 
-SLOW = 8
+SLOW = 6
 
 
 def trial_of(seeds, seed):

@@ -10,7 +10,7 @@ from conclave.bugs import planted
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 7
+SLOW = 4
 # A bug in an earlier lab, and the check of membership/1 that catches it.
 BUGS = {"spare-stands": "may_lead_is_called",
         "outsider-votes-for-itself": "voters_are_counted",

@@ -17,7 +17,7 @@ from conclave.course.itinerary import Itinerary
 from packing.course import itinerary_of
 from paths import ROOT
 
-SLOW = 31
+SLOW = 27
 WARM_UP = "[lab rpc]\nparts = warmup\npoints = warmup: 20\n"
 TEST = '''from conclave import test
 

@@ -13,7 +13,7 @@ from conclave.course import discover
 from paths import ROOT
 from sim_world import holds
 
-SLOW = 5
+SLOW = 4
 discover.load_all(ROOT / "labs", ["kvclient"])
 LAB = sys.modules["conclave_lab_14_kvclient"]
 

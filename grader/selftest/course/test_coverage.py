@@ -9,7 +9,7 @@ from conclave.reports.report import Report
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 29
+SLOW = 26
 
 
 def run(*arguments):

@@ -14,7 +14,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 8
+SLOW = 5
 EDITS = (
     ("if (!lease_holds())", "if (false)"),
     ("    /* Reads have no effect",

@@ -11,7 +11,7 @@ import preloaded
 from conclave.bugs import planted
 from paths import ROOT
 
-SLOW = 18
+SLOW = 17
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")

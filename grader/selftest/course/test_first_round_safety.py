@@ -14,7 +14,7 @@ from authoring import c_edits
 from paths import ROOT
 from task_cuts import reference_tasks
 
-SLOW = 11
+SLOW = 6
 # The first await_store_sync after a restart writes, so it can fail.
 WRITES_AFTER_RESTART = (
     "wal.c in await_store_open: wal_files_keep_house(); => "

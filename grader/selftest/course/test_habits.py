@@ -19,7 +19,7 @@ from conclave.reports.report import Report
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 51
+SLOW = 53
 HABITS = pathlib.Path(__file__).with_name("habits")
 LABS = {"election": "2-election", "replication": "3-replication",
         "persistence": "4-persistence", "kv": "5-kv"}

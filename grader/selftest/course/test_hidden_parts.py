@@ -12,7 +12,7 @@ from conclave.course import deadline_steps, discover, official, tasks
 from paths import ROOT
 from task_cuts import reference_tasks
 
-SLOW = 15
+SLOW = 9
 HIDDEN = ROOT / "solution" / "hidden"
 
 

@@ -14,7 +14,7 @@ from conclave.submissions.build import build_word
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 18
+SLOW = 19
 
 
 def sampled(pack):

@@ -17,7 +17,7 @@ from conclave.observed.measurement import PERCENTS, RECORDED
 from paths import ROOT
 from transcripts import assert_transcript
 
-SLOW = 22
+SLOW = 16
 STEPS = "election/8", "replication/10e", "replication/10f", "replication/8f"
 FIGURE = ROOT / "docs/images/time-without-leader.svg"
 MEDIAN = PERCENTS.index(50)

@@ -17,7 +17,7 @@ from paths import ROOT
 from shared_objects import share_objects
 from sim_world import holds
 
-SLOW = 29
+SLOW = 28
 
 discover.load_all(ROOT / "labs", ["mapreduce"])
 protocol = sys.modules["conclave_lab_16_mapreduce._protocol"]

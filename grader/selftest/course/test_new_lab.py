@@ -16,7 +16,7 @@ import unittest
 from paths import ROOT, SELFTEST
 from shared_objects import share_objects
 
-SLOW = 81
+SLOW = 68
 LIMIT_S = 900
 # As in a terminal: nothing of this build is inherited.
 ENV = {name: value for name, value in os.environ.items() if name not in (

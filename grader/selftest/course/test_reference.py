@@ -5,7 +5,7 @@ import unittest
 
 from graded import complaints, results
 
-QUICK = 41
+QUICK = 45
 
 
 class Reference(unittest.TestCase):

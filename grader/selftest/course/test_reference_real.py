@@ -17,7 +17,7 @@ from conclave.course.spec import EXPLORATION
 from full_run import IS_FULL
 from graded import LABS, ROOT, complaints, results
 
-SLOW = 189
+SLOW = 201
 REQUIRED = "rpc", "election", "replication", "persistence", "kv"
 
 

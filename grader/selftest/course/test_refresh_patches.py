@@ -13,7 +13,7 @@ from authoring.c_edits import functions_in, words
 from conclave.bugs import planted
 from paths import ROOT
 
-SLOW = 4
+SLOW = 3
 LAB = "2-election"
 FILE = f"solution/{LAB}/election.c"
 SOURCE = (ROOT / FILE).read_text()

@@ -11,7 +11,7 @@ from conclave.course import course_file, discover, syllabus
 from paths import ROOT
 from task_cuts import reference_tasks
 
-SLOW = 12
+SLOW = 17
 FOLDER = "1-rpc"
 TESTS = ["rpc/same_operation", "rpc/exactly_once", "rpc/every_ending"]
 RENUMBER = ("retry.c in await_attempts: if (bound_ms > RETRY_CAP_MS) => "

@@ -13,7 +13,7 @@ from conclave.bugs import planted
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 8
+SLOW = 7
 SOLUTION = ROOT / "solution/10-sharding"
 
 

@@ -15,7 +15,7 @@ from full_run import IS_FULL, only_in_full_run
 from packing import course
 from paths import ROOT
 
-SLOW = 23
+SLOW = 22
 RAFT = (ROOT / "docs/courses/raft.ini").read_text()
 RECIPE = re.search(r"(?s)## One or two labs(.*?)\n#",
                    (ROOT / "docs/teaching.md").read_text())[1]

@@ -27,7 +27,7 @@ from full_run import IS_FULL
 from generated_courses import FOLDERS, plan_of
 from paths import ROOT
 
-SLOW = 6
+SLOW = 4
 LABS = official.with_hidden(ROOT / "solution/hidden",
                             discover.load_all(ROOT / "labs"))
 PLANS = [ROOT / f"docs/courses/{weeks}-weeks.ini" for weeks in (6, 10, 14)]

@@ -24,7 +24,7 @@ from conclave.demo.cluster import BadFolder, Folder
 from demo_driver import (LIMIT_S, OVER, ROOT, Bare, Demo, Writer,
                          command, environment)
 
-SLOW = 27
+SLOW = 26
 REFERENCE = (ROOT / "solution" / "5-kv").is_dir()
 LEAK = """#include <stdlib.h>
 static void leak(void *unused)

@@ -19,7 +19,7 @@ from browser import Browser
 from conclave.demo.web import _REFUSAL, Web, is_loopback
 from demo_driver import LIMIT_S, Demo
 
-SLOW = 12
+SLOW = 17
 
 
 class Door(unittest.TestCase):

@@ -21,7 +21,7 @@ from demo_driver import Demo
 from demo_tab import Tab
 from paths import ROOT
 
-SLOW = 5
+SLOW = 6
 DONE = "^the cluster is reset$"
 
 

@@ -16,7 +16,7 @@ from full_run import IS_FULL
 from paths import ROOT
 from store_client import wait_until
 
-SLOW = 7
+SLOW = 6
 # Node 4 leads. The others' timers run out only in copies of their processes.
 HARMFUL_TIMERS = {
     "const struct config *config = node_config();\n\n    /* Section 5.2": """

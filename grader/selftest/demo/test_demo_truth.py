@@ -11,7 +11,7 @@ from demo_truth import WatchedDemo
 from full_run import IS_FULL
 from store_client import wait_until
 
-SLOW = 11
+SLOW = 13
 COMMANDS = [
     "set {k} {n}", "incr {k}", "incrby {k} {n}", "del {k}", "del {o} {k}",
     "incr {k}; pexpire {k} 20; incr {k}; sleep 0.03", "pexpire {k} {n}",

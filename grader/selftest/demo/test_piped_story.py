@@ -13,7 +13,7 @@ from conclave.demo.story import Player
 from demo_driver import LIMIT_S, environment
 from paths import ROOT
 
-SLOW = 3
+SLOW = 4
 # Runs the demo without the pauses for reading.
 HURRIED = """
 import sys

@@ -25,7 +25,7 @@ from drawn_arrows import Drawn
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 18
+SLOW = 24
 ACTS = 40
 ALL_LABS = [path.parent.name.partition("-")[2]
             for path in sorted(ROOT.glob("labs/*/demo.py"))]

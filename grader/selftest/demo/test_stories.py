@@ -32,7 +32,7 @@ from full_run import IS_FULL
 from paths import ROOT
 from store_client import wait_until
 
-SLOW = 78
+SLOW = 66
 LABS = [path.parent.name.partition("-")[2]
         for path in sorted(ROOT.glob("labs/*/demo.py"))]
 # Longer than a leader takes to step down with step_down_ms=0.

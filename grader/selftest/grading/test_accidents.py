@@ -11,7 +11,7 @@ import unittest
 import accidents
 from full_run import IS_FULL
 
-SLOW = 13
+SLOW = 16
 COUNT = int(os.environ.get("ACCIDENTS") or (100 if IS_FULL else 1))
 SEED = int(os.environ.get("ACCIDENT_SEED") or 1)
 

@@ -10,7 +10,7 @@ from conclave.course import discover
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 25
+SLOW = 20
 _CLUSTER = "agreement follower_fails leader_fails reconnection"
 _RESTARTS = "serves entries_survive one_restarts"
 _STORE = "sets_and_gets kept snapshot log_is_bounded"

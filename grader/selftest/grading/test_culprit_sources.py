@@ -8,7 +8,7 @@ from learner import Workspace
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 16
+SLOW = 18
 NAMED = "The bug is probably in your 1-rpc"
 
 

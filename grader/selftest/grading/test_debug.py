@@ -12,7 +12,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 35
+SLOW = 32
 
 from conclave import debug_gdb
 from conclave.observed import frames

@@ -9,7 +9,7 @@ import unittest
 import preloaded
 from paths import ROOT
 
-SLOW = 9
+SLOW = 4
 WORK = ROOT / (os.environ.get("BUILD") or "build") / "endless-snapshot"
 START = "void state_snapshot(bool is_first, struct buf *piece)\n{\n"
 

@@ -9,7 +9,7 @@ import unittest
 import preloaded
 from paths import ROOT
 
-SLOW = 11
+SLOW = 9
 WORK = ROOT / (os.environ.get("BUILD") or "build") / "endless-work"
 ADVANCE = "\n    raft.last_applied = index;\n"
 WRITE = 'await_disk_write("file", 0, bytes_of(zeros, %d));'

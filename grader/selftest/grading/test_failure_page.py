@@ -11,7 +11,7 @@ from conclave.bugs import planted
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 22
+SLOW = 25
 
 # A bug, and a test that fails: a memory bug, a violated rule with log lines,
 # the checker in a randomized and in a scripted test, and a test whose later

@@ -11,7 +11,7 @@ import unittest
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 19
+SLOW = 20
 
 from conclave.bugs import planted as bugs
 from conclave.common.failure import GraderError

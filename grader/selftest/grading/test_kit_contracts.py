@@ -6,7 +6,7 @@ import unittest
 from c_bugs import ONE_TEST, Planted
 from paths import ROOT
 
-SLOW = 17
+SLOW = 16
 
 COROUTINE = """#include "disk.h"
 #include "map.h"

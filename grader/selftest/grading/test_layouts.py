@@ -29,7 +29,7 @@ from packing import workspace
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 30
+SLOW = 29
 COUNT = int(os.environ.get("LAYOUTS") or (20 if IS_FULL else 0))
 SEED = int(os.environ.get("LAYOUT_SEED") or 1)
 MAX_REMEDIES = 30

@@ -13,7 +13,7 @@ import unittest
 import preloaded
 from paths import ROOT
 
-SLOW = 7
+SLOW = 6
 # Reports show this path, and some tests look for the word "entry" in them.
 WORK = ROOT / (os.environ.get("BUILD") or "build") / "lost-writes"
 

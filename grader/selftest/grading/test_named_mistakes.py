@@ -8,7 +8,7 @@ import unittest
 import preloaded
 from paths import ROOT
 
-SLOW = 7
+SLOW = 5
 WORK = ROOT / (os.environ.get("BUILD") or "build") / "named-mistakes"
 
 

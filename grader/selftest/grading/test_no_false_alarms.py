@@ -15,7 +15,7 @@ from conclave.course import discover
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 39
+SLOW = 40
 SAMPLE = "rpc", "kv"  # The node of lab 5 runs the code of all required labs.
 
 

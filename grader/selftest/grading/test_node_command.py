@@ -15,7 +15,7 @@ import sim_world
 from full_run import IS_FULL, only_in_full_run
 from paths import ROOT
 
-SLOW = 47
+SLOW = 41
 NODE = ROOT / "solution" / "python-node"
 
 

@@ -11,7 +11,7 @@ from conclave.engine import outline
 from conclave.observed.frames import Frame
 from paths import ROOT
 
-SLOW = 4
+SLOW = 3
 
 
 def grade(*arguments):

@@ -14,7 +14,7 @@ from conclave.worlds import flood
 from paths import ROOT
 from recorded import DIRECT
 
-SLOW = 18
+SLOW = 12
 
 
 class Floods(unittest.TestCase):

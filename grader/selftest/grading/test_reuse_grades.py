@@ -10,7 +10,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 11
+SLOW = 10
 TESTS = "election/grants_a_vote", "election/one_vote_a_term", "rpc/echo"
 LEAK = "{ void *volatile lost = __builtin_malloc(24); lost = 0; (void)lost;"
 

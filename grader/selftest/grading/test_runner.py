@@ -17,7 +17,7 @@ from conclave.engine.trial import Trial
 from conclave.processes import reaper
 from paths import SUPPORT
 
-SLOW = 7
+SLOW = 8
 LAB = Lab(folder="0-fake", title="Lab 0: Fake", hours="0",
           parts={"A": "all"}, stages=["fake"])
 

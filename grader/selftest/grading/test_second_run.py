@@ -25,7 +25,7 @@ from conclave.engine.trial import blank
 from paths import ROOT
 from test_stopping import trial
 
-SLOW = 8
+SLOW = 6
 LABS = "first", "second"
 STACKS = scoring.OWN, scoring.ON_REFERENCE
 

@@ -15,7 +15,7 @@ from conclave.reports import timeline
 from paths import ROOT
 from transcripts import chosen_failure
 
-SLOW = 8
+SLOW = 6
 
 
 @scenario("A claim", points=1, hint="The test's hint.")

@@ -14,7 +14,7 @@ from paths import ROOT
 from task_cuts import reference_tasks
 from watched_grade import restored
 
-SLOW = 13
+SLOW = 18
 # A fixed directory lets later runs reuse the objects.
 WORK = ROOT / os.environ.get("BUILD", "build") / "watched-grade"
 DECISIONS = ("name", "status", "score", "held", "broken", "violated", "needs",

@@ -21,7 +21,7 @@ from conclave.submissions.build import build_word
 from paths import ROOT
 from recorded import TEST, line_of
 
-SLOW = 35
+SLOW = 47
 
 
 def setUpModule():

@@ -15,7 +15,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 44
+SLOW = 32
 STAGES = ("1-rpc", "2-election")
 LIMIT_S = 600  # of one grade; far more than it takes
 

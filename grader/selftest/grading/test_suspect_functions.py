@@ -11,7 +11,7 @@ from conclave.learn import progress
 from conclave.reports import timeline
 from paths import ROOT
 
-SLOW = 24
+SLOW = 27
 LAB = ("--world", "sim", "--seeds", "2")
 
 

@@ -28,7 +28,7 @@ from scenes import NASTY, make_scene
 from conclave.reports.pages import PageDirectory
 from paths import SUPPORT
 
-SLOW = 5
+SLOW = 6
 
 
 def result(**more):

@@ -9,7 +9,7 @@ from conclave.course.results import TestResult
 from conclave.reports import timeline
 from scenes import make_scene
 
-SLOW = 1
+SLOW = 2
 # Columns of 4 pixels with a message in them, and whether the marker is drawn.
 LOOK = """timeline.paint();
 var { frames: all, view, xOf, boxes, wrongEvent } = timeline;

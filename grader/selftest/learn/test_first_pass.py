@@ -7,7 +7,7 @@ from learner import Workspace
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 11
+SLOW = 24
 MAX_WORDS = 600
 FILE = "labs/1-rpc/warmup.c"
 

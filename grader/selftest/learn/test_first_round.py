@@ -22,7 +22,7 @@ from packing import archive, files
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 137
+SLOW = 135
 _TABLE = r"applied +keys"  # A follower's progress depends on the machine.
 # What each chapter's opening prints, by its first step.
 FAULTS = {

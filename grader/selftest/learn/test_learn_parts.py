@@ -19,7 +19,7 @@ from packing import files, workspace
 from packing.tracked import Trouble
 from paths import ROOT
 
-SLOW = 2
+SLOW = 3
 LAB = "2-election"
 
 

@@ -11,7 +11,7 @@ from learner import Workspace
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 18
+SLOW = 19
 
 
 class Puzzles(unittest.TestCase):

@@ -18,7 +18,7 @@ from previous_kit import WITH_COURSE_FILES, released_tree
 from shared_objects import share_objects
 from task_cuts import Tasks
 
-SLOW = 95
+SLOW = 100
 SOLVE = """
 import pathlib, sys
 sys.path[:0] = "grader", "grader/selftest/support"

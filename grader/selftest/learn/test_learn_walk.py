@@ -27,7 +27,7 @@ from shared_objects import unoptimized
 from step_checks import Checker
 from task_cuts import reference_tasks
 
-SLOW = 85
+SLOW = 76
 MUTANTS = 2  # of each lab
 PART_ENDS = "rpc/7c", "replication/4b"  # CI's sample
 EVERY_STEP = IS_FULL or "ONLY_LAB" in os.environ

@@ -16,7 +16,7 @@ from conclave.learn.model import Answer
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 10
+SLOW = 11
 
 
 @functools.lru_cache(maxsize=None)

@@ -15,7 +15,7 @@ from conclave.course import tasks
 from conclave.learn import saves
 from conclave.learn.route import Step
 
-SLOW = 1
+SLOW = 2
 LABS = "1-rpc", "2-election", "3-replication"
 STEP = Step(tasks.Task("Vote", 1, code=(("0.c", "vote"),)), LABS[1], LABS[:2],
             ())

@@ -17,7 +17,7 @@ from learner import IDLE, Screen, Workspace
 from shared_objects import share_objects
 from store_client import wait_until
 
-SLOW = 37
+SLOW = 34
 LAB = "2-election"
 FILE = f"labs/{LAB}/election.c"
 ARGS = ["election/3", "--world", "sim", "--no-memory-checks"]

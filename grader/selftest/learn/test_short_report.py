@@ -24,7 +24,7 @@ from conclave.submissions.calls import ForbiddenCall
 from task_cuts import reference_tasks
 from test_learn_screens import ELECTION, WithLabs, ids, settle
 
-SLOW = 4
+SLOW = 5
 LISTS = ("history", "story", "messages", "own_log", "disk", "diagnosis",
          "state")
 

@@ -9,7 +9,7 @@ from conclave.learn import hint_page, main, screen
 from conclave.learn.session import VERIFY, Job
 from paths import ROOT
 
-SLOW = 25
+SLOW = 11
 WARMUP, ELECTION = "1-rpc/warmup.c", "2-election/election.c"
 LATE_TERM = ("put_vote_reply(", "answer.term = raft.current_term; "
                                 "put_vote_reply(")

@@ -10,7 +10,7 @@ import unittest
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 9
+SLOW = 6
 
 
 def steps(*args, course=""):

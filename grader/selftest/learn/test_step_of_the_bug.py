@@ -16,7 +16,7 @@ from generated_courses import plan_of
 from paths import ROOT
 from test_own_path import Student
 
-SLOW = 1
+SLOW = 2
 LAB = ROOT / "labs/2-election"
 COURSE = discover.load_all(ROOT / "labs", ["election"])[-1]
 SPECS = {test.name: test for test in COURSE.lab.with_checks(COURSE.tests)}

@@ -21,7 +21,7 @@ from conclave.learn import changes_page
 from full_run import IS_FULL
 from tiny_workspace import LABS, STEPS, SUPPLIED, starting_files
 
-SLOW = 7
+SLOW = 6
 SEQUENCES = 1000 if IS_FULL else 20
 LENGTH = 20
 ACTIONS = {"edit": 5, "done": 3, "restore": 4, "update": 2, "guidance": 2,

@@ -18,7 +18,7 @@ from previous_kit import previous_node
 from store_nodes import SHARD_BYTES, Nodes, pipeline, size_of
 from store_run import RECORD_BYTES, Run, as_writes, is_error, short
 
-SLOW = 34
+SLOW = 51
 
 SPREAD_KEYS = 100_000
 TAGGED_KEYS = 30_000   # more than fit in one shard

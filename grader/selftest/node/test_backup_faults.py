@@ -11,7 +11,7 @@ from backups import BackupCluster
 from sim_world import real_node
 from store_client import LIMIT_S, Store, wait_until
 
-SLOW = 10
+SLOW = 9
 BACKUPS = 4
 WRITERS = 3
 PADDING = "x" * 2000    # so that a backup has many chunks

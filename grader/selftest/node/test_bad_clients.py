@@ -19,7 +19,7 @@ from real_cluster import RealCluster
 from conclave.common import ports
 from conclave.common.resp import encode_command
 
-SLOW = 9
+SLOW = 8
 LIMIT_S = 600
 ANSWERS = 50              # that the ordinary client gets beside each bad one
 BIG = b"b" * 500_000

@@ -21,7 +21,7 @@ from conclave_lab_10_sharding.controller import FIVE  # noqa: E402
 from conclave_lab_10_sharding.words import (  # noqa: E402
     ALONE, key_in, map_of, says)
 
-SLOW = 1
+SLOW = 2
 MISSING = b"^CLUSTERDOWN replica group 2 is not in this node's configuration"
 
 

@@ -21,7 +21,7 @@ from relayed_nodes import assert_recovers_from_silence
 from sim_world import BUILD, ROOT, make, reference
 from store_nodes import Nodes, pipeline
 
-SLOW = 12
+SLOW = 19
 MAX_PATTERN = 4096
 OK = ("+", b"OK")
 # Errors of a store that has stopped committing, or has lost its leader.

@@ -9,7 +9,7 @@ from sim_world import real_node
 from store_client import Store, wait_until
 from store_nodes import Nodes, pipeline
 
-SLOW = 3
+SLOW = 2
 # With a value of 8 bytes, 22,500 of these keys fill a shard exactly.
 KEYS = [f"{{a}}{n:05}" for n in range(40_000)]
 

@@ -10,7 +10,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 6
+SLOW = 7
 HELPER = ROOT / "handout" / "runtime" / "co_gdb.py"
 
 

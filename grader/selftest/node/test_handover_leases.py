@@ -6,7 +6,7 @@ import unittest
 from conclave import sit, test
 from sim_world import holds
 
-SLOW = 1
+SLOW = 2
 CONFIG = {"heartbeat_ms": 100, "election_min_ms": 600,
           "election_max_ms": 1200, "rpc_timeout_ms": 90, "pre_vote": 1}
 METHOD_RELEASE = 8

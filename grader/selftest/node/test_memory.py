@@ -9,7 +9,7 @@ from real_cluster import RealCluster
 from conclave.common import ports
 from conclave.common.resp import encode_command
 
-SLOW = 9
+SLOW = 7
 LOG_MB = 4                # until a snapshot is taken
 SMALL, LARGE, KEYS, LARGE_BYTES = 80_000, 2000, 50, 100_000
 STATE_MB = KEYS * LARGE_BYTES / 2 ** 20 + 1

@@ -7,7 +7,7 @@ from backups import BackupCluster
 from paths import ROOT
 from sim_world import BUILD
 
-SLOW = 2
+SLOW = 3
 OWN = """
 #include "client.h"
 static void mine(struct client_request *request)

@@ -14,7 +14,7 @@ discover.load_all(ROOT / "labs", ["election"])
 from conclave_lab_2_election.words import (
     agree, campaigns, others, top_term)
 
-SLOW = 11
+SLOW = 13
 STAYS = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
          "rpc_timeout_ms": 40, "pre_vote": 1}
 

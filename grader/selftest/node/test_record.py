@@ -16,7 +16,7 @@ from paths import ROOT
 from sim_world import SOLUTION, make, real_node
 from store_client import LIMIT_S, wait_for_counted_start, wait_until
 
-SLOW = 8
+SLOW = 7
 EXIT_FATAL = 71
 
 

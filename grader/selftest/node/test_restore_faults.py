@@ -15,7 +15,7 @@ from backups import UNVERIFIED, BackupCluster
 from conclave.common import ports
 from store_client import Store, wait_until
 
-SLOW = 5
+SLOW = 6
 KEYS = 12
 
 

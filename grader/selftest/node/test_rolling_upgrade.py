@@ -8,7 +8,7 @@ from operated_store import FIRST, SETTINGS, OperatedStore
 from previous_kit import previous_node
 from sim_world import real_node
 
-SLOW = 3
+SLOW = 4
 # Without the key, only the upgraded nodes have PreVote.
 WITHOUT_THE_KEY = ("cluster 7\nheartbeat_ms 200\nrpc_timeout_ms 199\n"
                    "election_min_ms 500\nelection_max_ms 800\n")

@@ -7,7 +7,7 @@ import unittest
 from conclave import test
 from sim_world import holds
 
-SLOW = 3
+SLOW = 6
 BRISK = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
          "rpc_timeout_ms": 40}
 HOUR_MS = 3_600_000

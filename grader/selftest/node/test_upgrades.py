@@ -12,7 +12,7 @@ from store_client import wait_until
 from store_nodes import Nodes, pipeline
 from store_run import stable
 
-SLOW = 2
+SLOW = 15
 
 OK = "+", b"OK"
 OVERDRAFT = b"exists", b"a", b"b"

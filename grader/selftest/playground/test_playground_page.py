@@ -23,7 +23,7 @@ from playing import Page, served
 from random_views import random_view
 from shared_objects import share_objects
 
-SLOW = 30
+SLOW = 46
 CORRECT = (ROOT / "solution/2-election/election.c").read_text()
 VOTES_TWICE = planted.load(planted.path_of(
     ROOT / "solution", "votes-twice")).changes[0].apply(CORRECT)

@@ -16,7 +16,7 @@ from conclave.scenarios import as_test, initial, labs
 from conclave.scenarios.syntax import parse
 from playing import alarms, graded, played, random_moves, reference
 
-SLOW = 2
+SLOW = 3
 WRITTEN = "elect 1 2\nwrite 1 x\nreplicate 1 2\n"
 
 

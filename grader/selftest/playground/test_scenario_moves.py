@@ -15,7 +15,7 @@ from conclave.scenarios.syntax import parse
 from playing import alarms, played, random_moves, reference
 from transcripts import assert_transcript
 
-SLOW = 3
+SLOW = 4
 EVERY_MOVE = """lab persistence
 write 2 early
 timeout 1

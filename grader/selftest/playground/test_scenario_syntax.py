@@ -10,7 +10,7 @@ from conclave.scenarios import syntax
 from conclave.scenarios.syntax import BadScenario, parse
 from transcripts import assert_transcript
 
-SLOW = 1
+SLOW = 2
 TEXTS = [tours.text_of(name) for name in tours.TOURS]
 MISTAKES = (
     "timout 1", "time out 1", "send 1>2", "frobnicate", "timeout", "crash 4",

@@ -25,7 +25,7 @@ from manual import film
 from paths import ROOT
 from playing import alarms, endings, graded, played, random_moves, reference
 
-SLOW = 33
+SLOW = 32
 SAMPLE = "ticking-timer", "begins-by-probing", "keeps-a-tail"
 SCENARIOS = {name: parse(tours.text_of(name)) for name in tours.TOURS}
 

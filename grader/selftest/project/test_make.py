@@ -15,7 +15,7 @@ from conclave.submissions.build import Builder
 from conclave.submissions.submission import Submission
 from paths import ROOT
 
-SLOW = 27
+SLOW = 25
 
 STAGES = {"STAGE_rpc": "1-rpc", "STAGE_election": "2-election"}
 

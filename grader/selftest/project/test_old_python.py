@@ -8,7 +8,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 7
+SLOW = 6
 FOLDERS = ("grader", "labs", "solution")
 VERSION = (3, 9)
 

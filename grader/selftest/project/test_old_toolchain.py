@@ -9,7 +9,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 32
+SLOW = 33
 BIN = pathlib.Path(os.environ.get("CONCLAVE_OLD_TOOLCHAIN")
                    or ROOT / "build/old-toolchain").absolute() / "bin"
 

@@ -22,7 +22,7 @@ from conclave.worlds import real_world
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 7
+SLOW = 6
 
 
 class OnServer(unittest.TestCase):

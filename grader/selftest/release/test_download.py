@@ -16,7 +16,7 @@ from packing import tracked
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 19
+SLOW = 18
 
 
 class Download(unittest.TestCase):

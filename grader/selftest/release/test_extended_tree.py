@@ -17,7 +17,7 @@ from paths import ROOT
 from previous_kit import WITH_COURSE_FILES, released_tree
 from shared_objects import share_bytecode
 
-SLOW = 5
+SLOW = 7
 SEEDS = range(20 if IS_FULL else 1)
 MARKS = ("-backup", "-old", "_old", "_copy", "2", "_2", "-B", "_local",
          "-conflict", "-copy", "_base", "_bak")

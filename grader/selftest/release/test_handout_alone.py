@@ -17,7 +17,7 @@ import zipfile
 
 from paths import ROOT
 
-SLOW = 36
+SLOW = 48
 
 from conclave.course import discover
 from packing import (archive, autograders, files,

@@ -26,7 +26,7 @@ from full_run import IS_FULL
 from shared_objects import share_objects
 from standin import ROOT, USER
 
-SLOW = 74
+SLOW = 61
 SECRET = "a secret that is long enough\n"
 QUICK = ["--only", "rpc/warmup_all", "--only", "rpc/echo",
          "--only", "election/grants_a_vote", "--only", "kv/sets_and_gets",

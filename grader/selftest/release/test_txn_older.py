@@ -18,7 +18,7 @@ from conclave_lab_10_sharding.words import key_in  # noqa: E402
 from conclave_lab_11_transactions.progress import CONFIG, Clients  # noqa: E402
 from conclave_lab_11_transactions.words import FIVE, spread  # noqa: E402
 
-SLOW = 7
+SLOW = 6
 PREPARE, PREPARE_IN_LANE = 1, 4
 
 

@@ -33,7 +33,7 @@ from dataclasses import dataclass
 from full_run import IS_FULL, fixed_sample
 from paths import ROOT, SELFTEST
 
-SLOW = 49
+SLOW = 53
 
 from conclave.course import discover
 from conclave.processes import reaper, sandbox, sandbox_probe

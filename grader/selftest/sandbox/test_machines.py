@@ -15,7 +15,7 @@ from standin import ROOT, USER
 from conclave.common import surroundings
 from conclave.course import discover
 
-SLOW = 21
+SLOW = 20
 ONE = "ARGS=rpc --only rpc/echo"
 # What shells and images set, for others.
 ODD = {

@@ -21,7 +21,7 @@ from packing import archive
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 28
+SLOW = 29
 ASSISTANT, COLLEAGUE, STUDENT, EVERYONE, STAFF = range(54331, 54336)
 
 

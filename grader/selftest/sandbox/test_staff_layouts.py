@@ -15,7 +15,7 @@ from basics import atomic, existing_access, privacy, staff_accounts
 from staff_server import (ASSISTANT, CLASS, EVERYONE, INSTRUCTOR, STAFF,
                           STUDENT, as_user, list_groups, make_directory, tree)
 
-SLOW = 4
+SLOW = 6
 LAYOUTS = int(os.environ.get("STAFF_LAYOUTS", 30))
 MODES = (0o755, 0o755, 0o750, 0o770, 0o775, 0o711, 0o2770, 0o2770, 0o2750,
          0o2755, 0o2775, 0o3777)

@@ -20,7 +20,7 @@ from conclave.processes import (sandbox, sandbox_probe,
 from conclave.submissions import build
 from paths import ROOT
 
-SLOW = 2
+SLOW = 3
 LIMIT_S = 300
 
 

@@ -23,7 +23,7 @@ from conclave.processes import sandbox, sandbox_probe
 from paths import ROOT
 from resolved import settings_of
 
-SLOW = 3
+SLOW = 2
 # Grades, and appends each command line that it starts to a file.
 AUDITED = """
 import sys

@@ -22,7 +22,7 @@ from conclave.stepping import recording, window
 from conclave.stepping.encoder import Encoder
 from scenes import make_scene
 
-SLOW = 12
+SLOW = 13
 COUNT = int(os.environ.get("DEBUGGER_FUNCTIONS", 20))
 BATCH = min(COUNT, 100)
 LAB = """\

@@ -27,7 +27,7 @@ from full_run import IS_FULL, only_in_full_run
 from packing import reference as packed
 from paths import ROOT
 
-SLOW = 57
+SLOW = 54
 OTHER = architecture.cross(next(name for name in architecture.ARCHITECTURES
                                 if name != architecture.native().name))
 QEMU = [f"qemu-{OTHER.name}", "-L", f"/usr/{OTHER.name}-linux-gnu"]

@@ -14,7 +14,7 @@ from conclave.observed.frames import (Frame, Method, encode_reply,
                                       encode_request)
 from sim_world import ROOT, reference
 
-SLOW = 31
+SLOW = 45
 
 # Tests of the handling of malformed input, which a step or a header specifies.
 MALFORMED = {

@@ -6,7 +6,7 @@ import subprocess
 
 from sim_world import Base, World, make, plain
 
-SLOW = 10
+SLOW = 9
 
 
 class Endings(Base):

@@ -12,7 +12,7 @@ import unittest
 from full_run import IS_FULL
 from sim_world import ROOT, reference
 
-SLOW = 10
+SLOW = 11
 SEEDS = int(os.environ.get("OPERATED_SEEDS", 100 if IS_FULL else 20))
 
 # Rules that do not apply. A successor campaigns as soon as the leader asks it

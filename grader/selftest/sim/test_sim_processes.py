@@ -8,7 +8,7 @@ import unittest
 
 from sim_world import ROOT, Base, World, reference
 
-SLOW = 14
+SLOW = 12
 PROCESSES = "--processes"
 
 

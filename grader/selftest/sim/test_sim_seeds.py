@@ -13,7 +13,7 @@ from conclave.worlds.sim_process import (SharedSimulator,
                                          Simulator, end_idle)
 
 
-SLOW = 31
+SLOW = 30
 
 
 class Trials(Base):

@@ -8,7 +8,7 @@ import unittest
 from conclave.bugs import planted
 from paths import ROOT
 
-SLOW = 2
+SLOW = 1
 
 
 class Suspend(unittest.TestCase):

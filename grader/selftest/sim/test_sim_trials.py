@@ -12,7 +12,7 @@ import unittest
 
 from sim_world import BUILD, ROOT, make
 
-SLOW = 20
+SLOW = 26
 
 NODES = {"log": "replication", "figure8": "replication", "disk": "persistence",
          "figure8-disk": "persistence", "crashes": "persistence",
