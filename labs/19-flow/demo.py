@@ -59,7 +59,7 @@ _Backlogs = Dict[_Curve, int]
 
 def _queues(replies: Mapping[int, Sequence[Any]]) -> List[_Queue]:
     return [_Queue(node, *row) for node in sorted(replies)
-            for reply in replies[node] for row in reply]
+            for reply in replies[node][:1] for row in reply]
 
 
 def _backlogs(queues: Sequence[_Queue]) -> _Backlogs:
@@ -181,6 +181,17 @@ def _producer(number: int, sent: int, error: str = "") -> Condition:
     return observed_as(_described, holds)
 
 
+def _are_connected(state: State) -> bool:
+    peers = len(state.nodes) - 1
+    return all(len(one.replies) > 1 and len(one.replies[1]) == peers
+               for one in state.nodes.values())
+
+
+# A producer stops at its first error, also if its node has yet to dial.
+_DIALLED = "until the nodes have dialled"
+_CUES = {_DIALLED: observed_as(lambda _: "the nodes are not all connected",
+                               _are_connected)}
+
 _BACKLOG = Story(
     "A fast producer and two slow consumers",
     [Step("@1 plain 0 2; @1 produce 0 100000 pause 50; @2 consume 0 100000 "
@@ -194,7 +205,8 @@ _BACKLOG = Story(
           "window of 8. This producer waits for credit, so the second backlog "
           "stays flat.",
           [_has_backlog(3, b"flow", 7, 8), _has_backlog(2, b"plain", 120)])],
-    is_exact=True, needs_full_speed=True, tab="Chart")
+    is_exact=True, needs_full_speed=True, tab="Chart", setup=_DIALLED,
+    cues=_CUES)
 
 _SILENCE = Story(
     "One consumer stops, and another crashes",
@@ -212,7 +224,7 @@ _SILENCE = Story(
      Step("@2 consume 2 20",
           "Node 2 has taken 20 more items. Its producer got the credit, and "
           "continued.", [_producer(2, 38)])],
-    is_exact=True)
+    is_exact=True, setup=_DIALLED, cues=_CUES)
 
 # A node never frees a queue, so each story restarts the nodes.
 DEMO = LabDemo(
@@ -222,7 +234,7 @@ DEMO = LabDemo(
             "CHAN": "QUEUE CAPACITY", "PRODUCE": "QUEUE COUNT [pause MS]",
             "CONSUME": "QUEUE COUNT [pause MS]", "SEND": "QUEUE ITEM",
             "RECEIVE": "QUEUE", "CLOSE": "QUEUE", "HALT": ""},
-    probe=["PING"], overview_commands=[["QUEUES"]],
+    probe=["PING"], overview_commands=[["QUEUES"], ["REACHABLE"]],
     overview=_History().overview, stories=[_BACKLOG, _SILENCE],
     reports_paused=True, before_story=lambda nodes: ["restart all"],
     requirements=[Requirement("flow/4", "flow_accepted", "open")])

@@ -69,12 +69,16 @@ async def one_user(c):
 @test("Plain calls pile up at their consumer", points=1, nodes=2)
 async def plain_calls(c):
     await c.sleep(500)
+    await expect(c, 1, "REACHABLE", [2])
     await expect(c, 1, "PLAIN 4 2", b"OK")
     await expect(c, 2, "CONSUME 4 3", b"OK")
     await expect(c, 1, "PRODUCE 4 300", b"OK")
     await c.sleep(2000)
     await expect(c, 1, "QUEUES", [[4, b"plain", 2, 4, 300, b"OK", 0, b"OK"]])
     await expect(c, 2, "QUEUES", [[4, b"plain", 1, 4, 0, b"OK", 3, b"OK"]])
+    await c.kill(2)
+    await c.sleep(100)
+    await expect(c, 1, "REACHABLE", [])
 
 
 @test("A job keeps to its options", points=1, nodes=2)

@@ -19,6 +19,7 @@
  *                              call to cancel. `yield` lets those so far run.
  *     QUEUES                   each queue's number, kind, peer and label, and the
  *                              count and last result of its sends and receives
+ *     REACHABLE                the peers to which a stream is up
  *
  * A producer or consumer runs in the background, as soon as its queue exists and
  * the one before it on that flow has ended. It stops at an error. Its options are:
@@ -328,6 +329,23 @@ static void list_queues(struct client_request *request)
     buf_free(&rows);
 }
 
+static void list_reachable(struct client_request *request)
+{
+    const struct config *config = node_config();
+    int peers[MAX_NODES];
+    size_t count = 0;
+
+    for (int i = 0; i < config->node_count; i++) {
+        int id = config->nodes[i].id;
+
+        if (id != node_id() && rpc_is_up(id))
+            peers[count++] = id;
+    }
+    resp_array(request->reply, count);
+    for (size_t i = 0; i < count; i++)
+        resp_int(request->reply, peers[i]);
+}
+
 void app_start(void)
 {
     client_command("CHAN", 3, 3, run_chan);
@@ -341,6 +359,7 @@ void app_start(void)
     client_command("HALT", 1, 1, run_halt);
     client_command("BATCH", 3, 0, await_run_batch);
     client_command("QUEUES", 1, 1, list_queues);
+    client_command("REACHABLE", 1, 1, list_reachable);
     conclave_journal_start();
     conclave_queues_start();
     conclave_jobs_start();
