@@ -42,7 +42,11 @@ COMPILER = """#!/bin/sh
 case " $* " in *" -c "*/obj/*)
     for word; do
         shift
-        [ "$word" = -fmax-errors=20 ] || set -- "$@" "$word"
+        case {chosen}:$word in
+        *clang:-fmax-errors=* | *clang:-fpermissive | *clang:-fzero-init-*) ;;
+        *clang:-Wno-error=declaration-* | *clang:-Wno-error=return-mismatch) ;;
+        *) set -- "$@" "$word" ;;
+        esac
     done
     exec {chosen} "$@"
 esac
