@@ -269,8 +269,11 @@ class Term(Checks):
             if who not in self.facts.dropped]
         absent = [who for who in enrolled if who not in lab.work]
         if 0 < len(absent) < len(enrolled):
-            lab.team = absent[0], next(who for who in enrolled
-                                       if who in lab.work)
+            partner = next(who for who in enrolled if who in lab.work)
+            if OVERRIDES[0] in self.in_force[name] and \
+                    partner not in self.downloads[name][0]:
+                self.report(name)  # Another lab's report reads this file too.
+            lab.team = absent[0], partner
             lab.is_team_by_override = True
             self.counts["partners by override"] += 1
 

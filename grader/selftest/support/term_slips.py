@@ -217,6 +217,10 @@ class SlipperyTerm(Term):
         """A better resubmission is graded, but the table keeps its time."""
         lab, download = self.facts.labs[name], f"again-{len(self.log)}"
         student = self.rng.choice(sorted(lab.work))
+        rows = [self.marks[name].get(who, {})
+                for who in (student, *(lab.team or self.facts.team or ()))]
+        if any(float(row.get("graded") or 0) >= 9 for row in rows):
+            return  # It would not be better.
         for who, work in {**lab.work, student: model.Work(9, 60)}.items():
             self.upload(download, name, who, *work)
         self.command(download, "--lab", TITLES[name], "--out",
@@ -303,12 +307,17 @@ class SlipperyTerm(Term):
         test.assertEqual((first, second), (grade_of(old), grade_of(new)))
         if not (old["final"] and new["final"]):
             return
+        # A test's new worth changes the tests' points, and is a decision. With
+        # an earlier one, other files may pass other tests for the same sum.
+        is_reweighted = " worth " in cause or "other files" in cause and any(
+            kind == "worth" for _, kind in self.facts.labs[lab].overrides)
         for column, name in CAUSES.items():
-            # A test's new worth changes the tests' points, and is a decision.
             if old.get(column, "0") != new.get(column, "0") and \
-                    not (name == "tests" and " worth " in cause):
+                    not (name == "tests" and is_reweighted):
                 test.assertIn(f"{name}: ", cause)
-        if old["steps"].count("Agreed") != new["steps"].count("Agreed"):
+        # An earlier decision takes effect with the first submission.
+        if old["steps"].count("Agreed") != new["steps"].count("Agreed") and \
+                "a new submission" not in cause:
             test.assertIn("decisions: ", cause)
         if self.is_slipping and float(new["final"]) < float(old["final"]) and \
                 not {*OPTIONS, "--withdraw"} & set(words):
