@@ -52,10 +52,9 @@ class Terms(InstantClass):
             "too late for a team", "absent partners", "withheld comments",
             "shared undeclared points", "safety deductions", "released steps",
             "selected attempts", "partners by override", "doubted grades"})
-        if os.environ.get("TERM_SEEDS"):
-            return  # Kit 1.22 crashes on a few other terms.
         with self.subTest("the tables of kit 1.22"):
-            self.older_tables.compare()
+            self.older_tables.compare(
+                may_crash=bool(os.environ.get("TERM_SEEDS")))
 
 
 @unittest.skipUnless(shutil.which("git"), "needs git")

@@ -32,8 +32,11 @@ for top, now, commands in json.load(sys.stdin):
     os.chdir(top)
     os.environ["CONCLAVE_COURSE"] = f"{top}/course.ini"
     deadlines.now = lambda: datetime.datetime.fromisoformat(now)
-    for words in commands:
-        cli.main(words)
+    try:
+        for words in commands:
+            cli.main(words)
+    except KeyError:  # Its own fault, with some overrides of a test.
+        open("crashed", "w").close()
 """
 
 
@@ -84,7 +87,8 @@ class OlderTables:
         self.jobs.append((str(copy), self.test.now.isoformat(), commands))
         self.tables.append(take_tables(copy))
 
-    def compare(self):
+    def compare(self, may_crash):
+        """With `may_crash`, a term on which that kit crashes is left out."""
         kit = released_tree(WITH_COURSE_FILES["1.22"])
         done = subprocess.run(
             [sys.executable, "-c", OLD_KIT], input=json.dumps(self.jobs),
@@ -93,6 +97,9 @@ class OlderTables:
         self.test.assertEqual(done.returncode, 0, done.stderr)
         self.test.assertTrue(any("term.csv" in each for each in self.tables))
         for (top, _, _), tables in zip(self.jobs, self.tables):
+            if pathlib.Path(top, "crashed").exists():
+                self.test.assertTrue(may_crash, f"kit 1.22 crashed on {top}")
+                continue
             older = take_tables(pathlib.Path(top))
             for name in {"marks.csv", *tables, *older}:
                 self.test.assertEqual(tables[name], older[name],
