@@ -58,6 +58,7 @@ _Backlogs = Dict[_Curve, int]
 
 
 def _queues(replies: Mapping[int, Sequence[Any]]) -> List[_Queue]:
+    """Each node's first reply is to QUEUES, and its second to REACHABLE."""
     return [_Queue(node, *row) for node in sorted(replies)
             for reply in replies[node][:1] for row in reply]
 
@@ -187,7 +188,7 @@ def _are_connected(state: State) -> bool:
                for one in state.nodes.values())
 
 
-# A producer stops at its first error, also if its node has yet to dial.
+# A call fails while its link is down, and a producer stops at its first error.
 _DIALLED = "until the nodes have dialled"
 _CUES = {_DIALLED: observed_as(lambda _: "the nodes are not all connected",
                                _are_connected)}

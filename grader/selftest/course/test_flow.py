@@ -5,6 +5,7 @@ import unittest
 
 from conclave import Failure, RespError, test
 from conclave.demo import lab as demos
+from conclave.demo.conditions import NodeState, State
 from conclave.demo.overview import NodeReport
 from paths import ROOT
 from sim_world import holds
@@ -174,3 +175,17 @@ class Plot(unittest.TestCase):
                             n2=[row(0, b"chan", -1)])
         self.assertEqual(list(shown.tags), [1])
         self.assertEqual(shown.panels[0].rows, [["1", "a channel", "█", "5"]])
+
+
+class Stories(unittest.TestCase):
+    def test_each_waits_until_every_link_is_up(self):
+        def state(of_node_1):
+            replies = {1: of_node_1, 2: [[], [1, 3]], 3: [[], [1, 2]]}
+            return State({node: NodeState("peer", replies=own)
+                          for node, own in replies.items()})
+
+        for story in DEMO.stories:
+            is_ready = story.cues[story.setup]
+            self.assertTrue(is_ready(state([[], [2, 3]])))
+            self.assertFalse(is_ready(state([[], [3]])))
+            self.assertFalse(is_ready(state([])))  # It has not answered yet.
