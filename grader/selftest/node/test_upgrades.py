@@ -1,11 +1,11 @@
-"""Nodes of kit 1.22 share a replica group with today's, and a stored log keeps
-its rules (handout/apps/sharding/shard_upgrade.h)."""
+"""Nodes of the last release share a replica group with today's, and a stored log
+keeps its rules (handout/apps/sharding/shard_upgrade.h)."""
 
 import pathlib
 import tempfile
 import unittest
 
-from previous_kit import released_node
+from previous_kit import previous_node, released_node
 from relayed_nodes import assert_recovers_from_silence
 from sim_world import real_node
 from store_client import wait_until
@@ -20,7 +20,7 @@ OVERDRAFT = b"exists", b"a", b"b"
 
 class Upgrades(unittest.TestCase):
     def setUp(self):
-        self.old = released_node("1.22", "transactions")
+        self.old = previous_node("transactions")
         self.new = real_node("transactions")
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)

@@ -1,5 +1,5 @@
 """Users add labs, sources and tests whose names resemble those of copies.
-Today's kit must find and build all that kit 1.22 did.
+Today's kit must find and build all that the last release did.
 True copies of those files must then change nothing, and must be named."""
 
 import os
@@ -14,7 +14,7 @@ import unittest
 
 from full_run import IS_FULL
 from paths import ROOT
-from previous_kit import WITH_COURSE_FILES, released_tree
+from previous_kit import COMMIT, released_tree
 from shared_objects import share_bytecode
 
 SLOW = 7
@@ -153,7 +153,7 @@ def tests_in(listing):
 
 class ExtendedTree(unittest.TestCase):
     def test_both_kits_find_the_same_tests_and_build_the_same_files(self):
-        released = released_tree(WITH_COURSE_FILES["1.22"])
+        released = released_tree(COMMIT)
         top = pathlib.Path(tempfile.mkdtemp(prefix="cv-test-")).resolve()
         self.addCleanup(shutil.rmtree, top)
         old, new = Tree(released, top / "old"), Tree(ROOT, top / "new")

@@ -7,15 +7,7 @@ import promise
 from paths import ROOT
 
 # Each deliberate break, with the words of its step in docs/upgrading.md.
-BREAKS = {
-    "api c: kit_at_least": "take `c.kit_at_least` as true",
-    "api c: kit_at_least(number)": "take `c.kit_at_least` as true",
-    "api conclave: test(before)": "remove `before=`",
-    "option grader/bake-off: --kit": "Drop `--kit`",
-    "option grader/grade: --kit": "Drop `--kit`",
-    "option grader/grade-class: --kit": "Drop `--kit`",
-    "target make: compare-kits": "Replace `make compare-kits`",
-}
+BREAKS = {}
 
 
 class Promise(unittest.TestCase):

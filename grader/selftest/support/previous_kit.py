@@ -10,7 +10,7 @@ import released_kits
 from sim_world import BUILD, ROOT
 
 WITH_COURSE_FILES = released_kits.commits("1.3")
-COMMIT = WITH_COURSE_FILES["1.22"]
+COMMIT = list(WITH_COURSE_FILES.values())[-1]  # of the last release
 
 
 def released_tree(commit):
