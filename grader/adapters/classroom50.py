@@ -9,7 +9,7 @@ from __future__ import annotations
 import datetime
 import json
 import os
-from typing import Any, Dict, List
+from typing import Any
 
 from . import common
 from .common import View
@@ -24,10 +24,10 @@ def render(view: View) -> str:
     return json.dumps(results(view), indent=1) + "\n"
 
 
-def results(view: View) -> Dict[str, Any]:
+def results(view: View) -> dict[str, Any]:
     """The document. One without a test would count as passed: what cannot be
     graded is a test that failed."""
-    tests: List[Dict[str, Any]] = [{
+    tests: list[dict[str, Any]] = [{
         "test-name": f"{test['name']}: {test.get('deduction', test['title'])}",
         "passed": common.is_good(test), "score": int(test["score"]),
         "max-score": max(common.max_score(test), int(test["score"]))}

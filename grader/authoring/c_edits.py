@@ -12,14 +12,13 @@ from __future__ import annotations
 import difflib
 import functools
 import re
-from typing import (Dict, FrozenSet, Iterator, List, NamedTuple, Optional,
-                    Sequence, Set, Tuple)
+from typing import Iterator, NamedTuple, Sequence
 
 from conclave.common import c_source
 from conclave.common.c_source import CLOSE, OPEN
 
-Files = Dict[str, str]
-Span = Tuple[int, int]
+Files = dict[str, str]
+Span = tuple[int, int]
 _RULE = re.compile(r"(\S+\.c)\s+(?:(?:in (\w+):)?(.+?)\s=>(.*)|(\w+):(.*))",
                    re.DOTALL)
 _REST_OF_LINE = re.compile(r"(?:\\\n|[^\n])*")
@@ -33,17 +32,17 @@ class BadEdit(Exception):
 
 
 @functools.lru_cache(maxsize=256)
-def _tokens(source: str) -> List[re.Match[str]]:
+def _tokens(source: str) -> list[re.Match[str]]:
     """Includes the directives, which begin with "@"."""
     return c_source.tokens_in(source.replace("#", "@"))
 
 
-def words(source: str) -> Tuple[str, ...]:
+def words(source: str) -> tuple[str, ...]:
     return tuple(one[0] for one in _tokens(source))
 
 
 def _match(code: Sequence[str], at: int, pieces: Sequence[Sequence[str]]
-           ) -> Optional[int]:
+           ) -> int | None:
     """Where the pieces end, if the first one begins at `at`."""
     end, depth = at + len(pieces[0]), 0
     if code[at:end] != pieces[0]:
@@ -58,8 +57,8 @@ def _match(code: Sequence[str], at: int, pieces: Sequence[Sequence[str]]
     return None
 
 
-def _find(source: str, function: Optional[str], pieces: Sequence[str]
-          ) -> List[Span]:
+def _find(source: str, function: str | None, pieces: Sequence[str]
+          ) -> list[Span]:
     """The ranges of tokens that match."""
     tokens, wanted = _tokens(source), [words(one) for one in pieces]
     scope = functions_in(source).get(function or "")
@@ -135,13 +134,13 @@ def transplant(old: str, new: str, target: str) -> str:
 class Item(NamedTuple):
     """A declaration, a definition or a directive."""
 
-    names: FrozenSet[str]  # that it declares; a tag is "struct peer"
-    code: Tuple[str, ...]
+    names: frozenset[str]  # that it declares; a tag is "struct peer"
+    code: tuple[str, ...]
     tokens: Span
     text: Span             # with its comments
 
     @property
-    def mentions(self) -> Set[str]:
+    def mentions(self) -> set[str]:
         """A name after "." or "->" is ".name"."""
         return {f"{before} {word}" if before in _TAGS else
                 ("." if before in (".", "->") else "") + word
@@ -171,7 +170,7 @@ def _declared(code: Sequence[str]) -> Iterator[str]:
 
 
 @functools.lru_cache(maxsize=None)
-def items(source: str, within: Optional[Span] = None) -> List[Item]:
+def items(source: str, within: Span | None = None) -> list[Item]:
     """Those of a file, or the fields in a range of its tokens."""
     tokens, code = _tokens(source), words(source)
     ends = {one.end for one in functions_in(source).values()}
@@ -198,7 +197,7 @@ def items(source: str, within: Optional[Span] = None) -> List[Item]:
     return found
 
 
-def reachable(roots: Sequence[Item], others: Sequence[Item]) -> List[Item]:
+def reachable(roots: Sequence[Item], others: Sequence[Item]) -> list[Item]:
     """The roots, and those of the others that they use, even indirectly."""
     found = list(roots)
     for item in found:
@@ -208,7 +207,7 @@ def reachable(roots: Sequence[Item], others: Sequence[Item]) -> List[Item]:
     return found
 
 
-def _fields(source: str, item: Item) -> List[Item]:
+def _fields(source: str, item: Item) -> list[Item]:
     if "struct" not in item.code[:2] or "{" not in item.code[:4]:
         return []
     start = item.code.index("{")

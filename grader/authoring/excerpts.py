@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import difflib
 import re
-from typing import List, NamedTuple, Set
+from typing import NamedTuple
 
 from conclave.common import c_source
 from conclave.course.tasks import Task
@@ -21,10 +21,10 @@ from .c_edits import Item, functions_in, items, reachable, words
 class Excerpts(NamedTuple):
     """Row numbers in one file, from 0. Each inner list is one definition."""
 
-    new: List[int]
-    own: List[List[int]]      # the step's code
-    earlier: List[List[int]]  # what that code needs
-    unchanged: List[str]      # the listed functions that stay as they are
+    new: list[int]
+    own: list[list[int]]      # the step's code
+    earlier: list[list[int]]  # what that code needs
+    unchanged: list[str]      # the listed functions that stay as they are
 
 
 def choose(task: Task, file: str, before: str, after: str, skeleton: str,
@@ -67,7 +67,7 @@ def _is_prototype(item: Item) -> bool:
         and item.code[0] != "typedef"
 
 
-def _rows(source: str, item: Item) -> List[int]:
+def _rows(source: str, item: Item) -> list[int]:
     """With the comment directly above it, but without a file's or a section's
     heading."""
     start, end = item.text
@@ -80,7 +80,7 @@ def _rows(source: str, item: Item) -> List[int]:
                       source.count("\n", 0, end - 1) + 1))
 
 
-def _with_comments(source: str, rows: List[int]) -> List[int]:
+def _with_comments(source: str, rows: list[int]) -> list[int]:
     """Adds the comments that are directly above these rows."""
     text = source.split("\n")
     code = c_source.without_comments(source).split("\n")
@@ -91,7 +91,7 @@ def _with_comments(source: str, rows: List[int]) -> List[int]:
     return sorted(found)
 
 
-def _new_rows(before: str, after: str) -> Set[int]:
+def _new_rows(before: str, after: str) -> set[int]:
     """The rows of `after` with new code. A function is compared only with its
     own earlier form."""
     old, new = (re.sub(r" +", "", c_source.without_comments(text)).split("\n")
@@ -106,7 +106,7 @@ def _new_rows(before: str, after: str) -> Set[int]:
     old_inside, new_inside = zip(*pairs, ([], []))
     pairs.append((sorted(set(range(len(old))).difference(*old_inside)),
                   sorted(set(range(len(new))).difference(*new_inside))))
-    found: Set[int] = set()
+    found: set[int] = set()
     for old_rows, new_rows in pairs:
         rows = [at for at in new_rows if new[at]]
         # From the end, so that closing braces match their own.

@@ -7,7 +7,6 @@ that a learner needs no clang-format.
 from __future__ import annotations
 
 import re
-from typing import List, Tuple
 
 from conclave.common import c_source
 
@@ -62,7 +61,7 @@ class _Body:
         self._tokens = c_source.tokens_in(text)
         self._words = [token[0] for token in self._tokens]
         self._partner = c_source.paired(self._words)
-        self._starts: List[Tuple[int, int]] = []  # a token, and its depth
+        self._starts: list[tuple[int, int]] = []  # a token, and its depth
         self._line(0, 0)
 
     def _line(self, at: int, depth: int) -> int:
@@ -108,8 +107,8 @@ class _Body:
         if self._words[at - 1] != "}":
             self._starts.append((at, depth))
 
-    def lines(self) -> List[str]:
-        lines: List[str] = []
+    def lines(self) -> list[str]:
+        lines: list[str] = []
         ends = [at for at, _ in self._starts[1:]] + [len(self._tokens)]
         done = 0
         for (first, depth), end in zip(self._starts, ends):

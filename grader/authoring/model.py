@@ -10,7 +10,7 @@ import json
 import pathlib
 import re
 import sys
-from typing import Dict, Iterator, NamedTuple, Set, Tuple
+from typing import Iterator, NamedTuple
 
 from conclave.common import c_source
 from conclave.course import starters, tasks
@@ -28,10 +28,10 @@ _NAME_IN_PROSE = re.compile(r"\b(?:\w+_\w+|[A-Z]{3,})\b")
 
 class _Comment(NamedTuple):
     text: str
-    subject: Tuple[str, ...]  # the tokens of the code that it describes
+    subject: tuple[str, ...]  # the tokens of the code that it describes
 
 
-def _comments(source: str) -> Iterator[Tuple[int, _Comment]]:
+def _comments(source: str) -> Iterator[tuple[int, _Comment]]:
     """Yields each comment with its offset."""
     for found in _STRING_OR_COMMENT.finditer(source):
         if not found[1]:
@@ -54,7 +54,7 @@ def _comments(source: str) -> Iterator[Tuple[int, _Comment]]:
         yield start, _Comment(found[1], words(subject))
 
 
-def _names(source: str) -> Set[str]:
+def _names(source: str) -> set[str]:
     """Includes PING for FRAME_PING."""
     code = c_source.code_of(source)
     return {*re.findall(r"\w+", code), *re.findall(r"[A-Z]+", code)}
@@ -89,7 +89,7 @@ def files(partial: Partial, state: Files) -> Files:
 
 
 def answer(partial: Partial, label: str, has_skeleton: bool = True
-           ) -> Tuple[Tuple[str, ...], Files, Dict[str, excerpts.Excerpts]]:
+           ) -> tuple[tuple[str, ...], Files, dict[str, excerpts.Excerpts]]:
     """The step's hints, the files after it, and what to show of them."""
     task = partial.tasks[partial.labels.index(label)]
     before = files(partial, partial.before(label))

@@ -18,8 +18,7 @@ import pathlib
 import shutil
 import tempfile
 from dataclasses import replace
-from typing import (Callable, Collection, Dict, Iterator, List, Sequence,
-                    Set)
+from typing import Callable, Collection, Iterator, Sequence
 
 from conclave.common.failure import GraderError
 from conclave.course import (new_work, chapters, deadline_steps, step_points,
@@ -45,7 +44,7 @@ _HEADER = """\
 """
 
 
-def later_tests(root: pathlib.Path, course: Course, step: Task) -> List[Test]:
+def later_tests(root: pathlib.Path, course: Course, step: Task) -> list[Test]:
     """The public tests and checks that can give points after a step."""
     directory = root / "labs" / course.lab.folder
     tests = step_points.with_counted_checks(directory, course).tests
@@ -60,7 +59,7 @@ class Solutions:
     def __init__(self, root: pathlib.Path, courses: Sequence[Course],
                  scratch: pathlib.Path):
         self._root, self._courses, self._scratch = root, courses, scratch
-        self._trials: Dict[str, Dict[str, Trial]] = {}  # by step and test
+        self._trials: dict[str, dict[str, Trial]] = {}  # by step and test
 
     def fails(self, step: Task, name: str) -> bool:
         """A test that only violates a rule does not count as failed."""
@@ -72,7 +71,7 @@ class Solutions:
                 f"{result.name} at {step.name}: {result.observed}")
         return not (result.passed or result.held)
 
-    def _build(self, step: Task) -> Dict[str, Trial]:
+    def _build(self, step: Task) -> dict[str, Trial]:
         root, lab = self._root, self._courses[-1].lab
         # A course may drop a prerequisite, so each test runs by itself.
         course = Course(lab, tuple(
@@ -106,7 +105,7 @@ def solutions(root: pathlib.Path, courses: Sequence[Course]
 
 
 def search(count: int, probes: Collection[int], fails: Callable[[int], bool]
-           ) -> List[bool]:
+           ) -> list[bool]:
     """Whether a test fails at each of the `count` steps before its own. It
     runs at `probes` too. A lab starts with code that fails every test."""
     known = {-1: True}
@@ -124,7 +123,7 @@ def search(count: int, probes: Collection[int], fails: Callable[[int], bool]
     return [known[at] for at in range(count)]
 
 
-def _chapter_ends(directory: pathlib.Path) -> List[str]:
+def _chapter_ends(directory: pathlib.Path) -> list[str]:
     if not tasks.has_first_round(directory):
         return []
     ranks = chapters.ranks(deadline_steps.required(directory))
@@ -143,7 +142,7 @@ def update(root: pathlib.Path, courses: Sequence[Course],
     labels = {*always, *_chapter_ends(directory)}
     probes = [at for at, step in enumerate(steps) if step.label in labels]
     old = new_work.read(path, directory) if only else {}
-    record: Dict[str, Set[str]] = {}
+    record: dict[str, set[str]] = {}
     with solutions(root, courses) as solution:
         def fails(name: str, at: int) -> bool:
             return solution.fails(steps[at], name)
@@ -163,7 +162,7 @@ def update(root: pathlib.Path, courses: Sequence[Course],
     return path
 
 
-def _ranges(steps: Sequence[Task], labels: Collection[str]) -> List[str]:
+def _ranges(steps: Sequence[Task], labels: Collection[str]) -> list[str]:
     ranges = []
     for is_failed, group in itertools.groupby(
             (step.label for step in steps), labels.__contains__):

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 from conclave.course import tasks
 from skeleton import make_skeleton
@@ -30,7 +30,7 @@ _MARKER = re.compile(r"^[ \t]*// (?:BEGIN SOLUTION|END SOLUTION|\|).*\n", re.M)
 
 
 def rules_in(path: pathlib.Path, labels: Sequence[str]
-             ) -> List[Tuple[str, str]]:
+             ) -> list[tuple[str, str]]:
     """The label and the rest of each rule. Raises BadEdit."""
     text = path.read_text(encoding="utf-8") if path.exists() else ""
     rules = [one.strip().partition(" ")[::2] for one in re.split(
@@ -45,7 +45,7 @@ def without_markers(source: str) -> str:
     return _MARKER.sub("", source)
 
 
-def code_in(source: str) -> List[Tuple[str, ...]]:
+def code_in(source: str) -> list[tuple[str, ...]]:
     return [one.code for one in items(source)
             if one.code[:2] != ("@", "include")]
 
@@ -101,7 +101,7 @@ class Partial:
         """The text of each file when this task is done too."""
         return dict(self._states[self.labels.index(label) + 1])
 
-    def inseparable(self) -> List[Tuple[str, str]]:
+    def inseparable(self) -> list[tuple[str, str]]:
         """Returns (label, function) for each task that extends a function of
         an earlier task, and has no rule that undoes it."""
         ruled = {label for label, _ in self._rules}

@@ -12,7 +12,7 @@ import os
 import pathlib
 import re
 import signal
-from typing import Iterator, Mapping, Optional, Union
+from typing import Iterator, Mapping
 
 from . import privacy
 
@@ -30,7 +30,7 @@ def replacing(path: pathlib.Path) -> Iterator[pathlib.Path]:
         os.replace(partial, path)
 
 
-def replace_file(path: pathlib.Path, text: Union[str, bytes],
+def replace_file(path: pathlib.Path, text: str | bytes,
                  sync: bool = False) -> None:
     """Readers see all of the old content or all of the new. Use `sync` for
     a copy whose original is about to be replaced."""
@@ -39,8 +39,8 @@ def replace_file(path: pathlib.Path, text: Union[str, bytes],
                _MODE, sync)
 
 
-def replace_files(contents: Mapping[pathlib.Path, Optional[bytes]],
-                  modes: Optional[Mapping[pathlib.Path, int]] = None) -> None:
+def replace_files(contents: Mapping[pathlib.Path, bytes | None],
+                  modes: Mapping[pathlib.Path, int] | None = None) -> None:
     """Replaces several files, and removes those whose content is None.
 
     No file changes until all content is written, and from then on Ctrl-C has

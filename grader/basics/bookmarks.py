@@ -6,7 +6,7 @@ from __future__ import annotations
 import contextlib
 import json
 import pathlib
-from typing import Dict, Mapping, NamedTuple
+from typing import Mapping, NamedTuple
 
 from .atomic import replace_file
 
@@ -43,7 +43,7 @@ def create(directory: pathlib.Path) -> pathlib.Path:
     return directory
 
 
-def read_skips(labs: pathlib.Path, directory: pathlib.Path) -> Dict[str, bool]:
+def read_skips(labs: pathlib.Path, directory: pathlib.Path) -> dict[str, bool]:
     """Whether each step that was ever skipped still is. Archives and kits up
     to 1.18 list skips next to the labs. A later line "-STEP" ends a skip."""
     words = []

@@ -7,7 +7,6 @@ from __future__ import annotations
 import contextlib
 import os
 from pathlib import Path
-from typing import List, Optional, Set
 
 from . import denied, git, posix_acl, privacy
 from .posix_acl import GROUP, OTHERS, OWN_GROUP, OWNER, USER
@@ -19,14 +18,14 @@ _OF_RESULTS = {"students", "again", "earlier", "replaced", "inputs", "answers",
 
 
 def close_solutions(root: Path, staff: Staff,
-                    hidden: Optional[Path] = None) -> List[str]:
+                    hidden: Path | None = None) -> list[str]:
     """The repository's history and the build hold the solutions too."""
     built = root / (os.environ.get("BUILD") or "build") / "release"
     paths = root / "solution", git.history_of(root, "solution"), built, hidden
     return [note for path in paths if path for note in _close(path, staff)]
 
 
-def protect_secret(path: Optional[Path], staff: Staff) -> List[str]:
+def protect_secret(path: Path | None, staff: Staff) -> list[str]:
     if not (path and os.path.isfile(path)):
         return []
     notes = _close(path, staff)
@@ -36,7 +35,7 @@ def protect_secret(path: Optional[Path], staff: Staff) -> List[str]:
             for note in notes]
 
 
-def protect_results(results: Optional[Path], staff: Staff) -> List[str]:
+def protect_results(results: Path | None, staff: Staff) -> list[str]:
     """A directory that has other uses, such as a home directory, is never
     shared, and is closed only if grades in it are open."""
     if not (results and os.path.isdir(results / "students")):
@@ -75,7 +74,7 @@ def _share(path: Path, staff: Staff) -> None:
                 privacy.give_to(handle, staff, path.parent)
 
 
-def _close(path: Path, staff: Staff) -> List[str]:
+def _close(path: Path, staff: Staff) -> list[str]:
     """The staff keep the most that anyone but the owner had."""
     path = Path(os.path.realpath(path))
     if not _is_open(path, staff):
@@ -103,7 +102,7 @@ def _is_open(path: Path, staff: Staff) -> bool:
     return OTHERS in others or not all(map(staff.includes, others))
 
 
-def _admitted(path: Path) -> Set[Member]:
+def _admitted(path: Path) -> set[Member]:
     """The accounts and groups that have any permission, and OTHERS."""
     info = path.stat()
     names = {OWNER: (USER, info.st_uid), OWN_GROUP: (GROUP, info.st_gid)}

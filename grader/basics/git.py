@@ -5,7 +5,7 @@ import os
 import pathlib
 import re
 import subprocess
-from typing import Iterator, Optional
+from typing import Iterator
 
 from . import lab_names
 from .manifest import MANIFEST, Trouble, read_manifest
@@ -27,7 +27,7 @@ def output(directory: pathlib.Path, *args: str) -> bytes:
     return b""
 
 
-def history_of(root: pathlib.Path, name: str) -> Optional[pathlib.Path]:
+def history_of(root: pathlib.Path, name: str) -> pathlib.Path | None:
     """The .git directory that holds a path of the kit, which may be above the
     kit or in another worktree."""
     if (root / ".git").is_dir():

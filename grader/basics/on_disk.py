@@ -10,7 +10,6 @@ import errno
 import os
 import stat
 from pathlib import Path
-from typing import List
 
 
 def _mode(path: Path) -> int:
@@ -37,12 +36,12 @@ def is_file(path: Path) -> bool:
     return stat.S_ISREG(_mode(path))
 
 
-def children(directory: Path) -> List[Path]:
+def children(directory: Path) -> list[Path]:
     """Sorted; none if there is no such directory."""
     return sorted(directory.iterdir()) if is_dir(directory) else []
 
 
-def files_below(directory: Path) -> List[Path]:
+def files_below(directory: Path) -> list[Path]:
     """Sorted. Links to directories are not followed."""
     found = []
     for path in children(directory):

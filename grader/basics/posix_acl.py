@@ -11,12 +11,11 @@ import errno
 import os
 import struct
 from pathlib import Path
-from typing import Dict, Tuple, Union
 
 USER, GROUP = 2, 8  # the tags of the entries that have an id
 OWNER, OWN_GROUP, _MASK, OTHERS = ((tag, 2**32 - 1) for tag in (1, 4, 16, 32))
 _ACCESS = "system.posix_acl_access"
-Acl = Dict[Tuple[int, int], int]  # effective permissions, by tag and id
+Acl = dict[tuple[int, int], int]  # effective permissions, by tag and id
 
 
 def read(path: Path) -> Acl:
@@ -36,7 +35,7 @@ def has_names(acl: Acl) -> bool:
     return any(tag in (USER, GROUP) for tag, _ in acl)
 
 
-def is_supported(file: Union[Path, int]) -> bool:
+def is_supported(file: Path | int) -> bool:
     try:
         os.getxattr(file, _ACCESS)
     except OSError as error:

@@ -17,7 +17,7 @@ import os
 import stat
 import sys
 from pathlib import Path
-from typing import IO, Any, Iterator, NamedTuple, Optional, Sequence
+from typing import IO, Any, Iterator, NamedTuple, Sequence
 
 from . import posix_acl
 from .posix_acl import OTHERS, OWN_GROUP, OWNER, USER
@@ -33,7 +33,7 @@ class _Command(NamedTuple):
     outputs: Sequence[Path]  # without links
 
 
-_command: Optional[_Command] = None
+_command: _Command | None = None
 
 
 def build_directory() -> Path:
@@ -41,7 +41,7 @@ def build_directory() -> Path:
 
 
 @contextlib.contextmanager
-def private(*outputs: Optional[Path], staff: Optional[Staff] = None
+def private(*outputs: Path | None, staff: Staff | None = None
             ) -> Iterator[None]:
     """Puts the rule in place of the user's umask."""
     global _command
@@ -142,7 +142,7 @@ def existing_parent(place: Path) -> Path:
     return next(filter(os.path.isdir, place.absolute().parents)).resolve()
 
 
-def record_of(directory: Path) -> Optional[Path]:
+def record_of(directory: Path) -> Path | None:
     """The record of the class whose results are around a directory, if any."""
     for results in directory, *directory.parents:
         for record in results / "class.json", results / "reported.json":

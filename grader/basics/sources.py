@@ -14,7 +14,7 @@ import pathlib
 import re
 import stat
 import unicodedata
-from typing import Callable, Dict, FrozenSet, List, Mapping, Optional, Tuple
+from typing import Callable, Mapping
 
 SKELETONS = "labs/.skeletons"  # lines "DIGEST  1-rpc/frame.c"
 MAX_FILE_BYTES = 1 << 20
@@ -46,14 +46,14 @@ def is_c_file(name: str) -> bool:
     return is_source(name) and plain(name).endswith(".c")
 
 
-def glob(directory: pathlib.Path, pattern: str) -> List[pathlib.Path]:
+def glob(directory: pathlib.Path, pattern: str) -> list[pathlib.Path]:
     """A sorted glob without stray files, which make does not see either."""
     return sorted(path for path in directory.glob(pattern)
                   if not is_stray(path.name))
 
 
 def read(directory: pathlib.Path, is_wanted: Callable[[str], bool] = is_source
-         ) -> Dict[str, Optional[bytes]]:
+         ) -> dict[str, bytes | None]:
     """A lab's sources by name. The content is None for a link, and for a file
     that is unreadable or too large."""
     try:
@@ -61,7 +61,7 @@ def read(directory: pathlib.Path, is_wanted: Callable[[str], bool] = is_source
                        if is_wanted(entry.name) and not os.path.isdir(entry))
     except OSError:
         return {}
-    found: Dict[str, Optional[bytes]] = {}
+    found: dict[str, bytes | None] = {}
     for name in names:
         try:
             found[name] = read_regular(directory / name)
@@ -70,18 +70,18 @@ def read(directory: pathlib.Path, is_wanted: Callable[[str], bool] = is_source
     return found
 
 
-def is_started(folder: str, files: Mapping[str, Optional[bytes]],
+def is_started(folder: str, files: Mapping[str, bytes | None],
                is_skeleton: Callable[[str, bytes], bool]) -> bool:
     """`files` comes from read(). `is_skeleton` gets a name such as
     "1-rpc/frame.c" and its content. An unreadable file may hold work."""
-    compiled: Dict[str, Optional[bytes]] = {}
+    compiled: dict[str, bytes | None] = {}
     for name in sorted(filter(is_c_file, files), key=newest_first):
         compiled.setdefault(plain(name), files[name])
     return any(content is None or not is_skeleton(f"{folder}/{name}", content)
                for name, content in compiled.items())
 
 
-def skeleton_record(root: pathlib.Path) -> FrozenSet[str]:
+def skeleton_record(root: pathlib.Path) -> frozenset[str]:
     """The record_line() of each C file that this kit handed out."""
     path = root / SKELETONS
     return frozenset(path.read_text().splitlines() if path.is_file() else ())
@@ -97,7 +97,7 @@ def normalized(content: bytes) -> bytes:
     return text.removeprefix(codecs.BOM_UTF8)
 
 
-def as_text(content: bytes) -> Tuple[bytes, str]:
+def as_text(content: bytes) -> tuple[bytes, str]:
     """A source as compilers read it, and how it was saved if that differs."""
     if b"\r" in content and b"\n" not in content:
         return (content.replace(b"\r", b"\n"),
@@ -137,7 +137,7 @@ def plain(name: str) -> str:
     return f"{made if _PLAIN.match(made) else f'_{made}'}.{kind}"
 
 
-def newest_first(name: str) -> Tuple[bool, int, str]:
+def newest_first(name: str) -> tuple[bool, int, str]:
     """By what names are sorted of which the first counts: "rpc.c", then
     "rpc (2).c", then "rpc (1).c"."""
     copy = _COPY.match(name.rpartition(".")[0])
@@ -145,7 +145,7 @@ def newest_first(name: str) -> Tuple[bool, int, str]:
             -int(copy["number"] or 0) if copy is not None else 0, name)
 
 
-def read_regular(path: pathlib.Path) -> Optional[bytes]:
+def read_regular(path: pathlib.Path) -> bytes | None:
     """A regular file's content; None for links, folders, pipes. BadFile."""
     try:
         handle = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)

@@ -12,12 +12,12 @@ import grp
 import os
 import pwd
 from pathlib import Path
-from typing import Iterable, List, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Iterable, NamedTuple, Sequence
 
 from . import posix_acl
 from .posix_acl import GROUP, USER
 
-Member = Tuple[int, int]  # USER or GROUP, and its id
+Member = tuple[int, int]  # USER or GROUP, and its id
 
 
 class Staff(NamedTuple):
@@ -38,7 +38,7 @@ class Staff(NamedTuple):
             self.includes((USER, account)) for account in accounts)
 
 
-def resolve(names: Sequence[str], course: Optional[Path]) -> Staff:
+def resolve(names: Sequence[str], course: Path | None) -> Staff:
     """The course file's owner is staff too, who could edit the list anyway."""
     if not (names and course):
         return Staff()
@@ -50,7 +50,7 @@ def resolve(names: Sequence[str], course: Optional[Path]) -> Staff:
     return Staff(names, members, [name for name in found if not found[name]])
 
 
-def find(name: str) -> Optional[Member]:
+def find(name: str) -> Member | None:
     """The account of this name or id, or else the group. @NAME is a group."""
     bare = name.removeprefix("@")
     if bare.isdecimal() and int(bare) < 2**32 - 1:
@@ -78,7 +78,7 @@ def described(members: Iterable[Member]) -> str:
         for member in sorted(members))
 
 
-def owning_group(staff: Staff, directory: Path) -> Optional[Member]:
+def owning_group(staff: Staff, directory: Path) -> Member | None:
     """The group of the staff's files, which needs no ACL."""
     for member in staff.members:
         if member[0] == GROUP:
@@ -89,7 +89,7 @@ def owning_group(staff: Staff, directory: Path) -> Optional[Member]:
     return None
 
 
-def notes(staff: Staff, directory: Path) -> List[str]:
+def notes(staff: Staff, directory: Path) -> list[str]:
     """Why someone whom the key names may get no access in this directory."""
     lines = [f"note: staff: this machine has no account or group '{name}', "
              "so it gets no access" for name in staff.unknown]
@@ -119,7 +119,7 @@ def _groups_of(account: int) -> Sequence[int]:
 
 
 @functools.lru_cache(maxsize=None)
-def _accounts_in(group: int) -> Set[int]:
+def _accounts_in(group: int) -> set[int]:
     """The members that the system lists, which may be none."""
     if group == 0:  # Some systems add accounts such as `halt` to root's group.
         return {0}

@@ -7,7 +7,6 @@ import asyncio
 import contextlib
 import pathlib
 import tempfile
-from typing import List
 
 from bench import kv_loads as loads, kv_systems as systems
 from bench.cluster_bench import Cluster
@@ -21,7 +20,7 @@ HEARTBEAT_MS, ELECTION_MS = 100, 600    # as in docs/running.md
 
 
 def write_rate(args: argparse.Namespace, store: str, trip_ms: int,
-               block: List[int], dials: List[int]) -> float:
+               block: list[int], dials: list[int]) -> float:
     requests = WORKLOAD.clients * (MEASURED_MS // trip_ms)
     with contextlib.ExitStack() as stack:
         top = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))

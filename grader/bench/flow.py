@@ -14,7 +14,7 @@ import statistics
 import sys
 import tempfile
 import time
-from typing import Dict, List, NamedTuple, Tuple
+from typing import NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
@@ -71,8 +71,8 @@ def _move_items(producer: Connection, consumer: Connection,
     return time.monotonic() - began_s
 
 
-def _run(node: pathlib.Path, block: List[int],
-         way: _Way) -> Tuple[float, float]:
+def _run(node: pathlib.Path, block: list[int],
+         way: _Way) -> tuple[float, float]:
     """Returns the items per second, and the CPU microseconds per item."""
     before_s = _children_cpu_s()
     with tempfile.TemporaryDirectory() as name:
@@ -89,7 +89,7 @@ def main() -> int:
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
         return 2
-    runs: Dict[str, List[Tuple[float, float]]] = {name: [] for name in _WAYS}
+    runs: dict[str, list[tuple[float, float]]] = {name: [] for name in _WAYS}
     with ports.claim(8) as claimed:
         for _ in range(_ROUNDS):
             for name, way in _WAYS.items():

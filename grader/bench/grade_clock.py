@@ -10,7 +10,7 @@ import signal
 import subprocess
 import sys
 import time
-from typing import Dict, List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 # A compiler cache would hide the build. A student sets none of these.
 _UNSET = ("MAKEFLAGS", "MAKELEVEL", "ARGS", "BUILD", "FLAVOUR",
@@ -68,8 +68,8 @@ def until(pattern: str, command: Sequence[str], directory: pathlib.Path
 
 def _tree_cpu_s(root: int) -> float:
     """Of a process and its descendants, including those that have ended."""
-    children: Dict[int, List[int]] = {}
-    ticks: Dict[int, int] = {}
+    children: dict[int, list[int]] = {}
+    ticks: dict[int, int] = {}
     for path in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             fields = (path / "stat").read_bytes().rpartition(b")")[2].split()

@@ -20,7 +20,7 @@ import subprocess
 import sys
 import termios
 import time
-from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Iterator, NamedTuple
 
 from conclave.processes import reaper
 
@@ -59,12 +59,12 @@ json.dump([(step.id, step.folder, [file for file, _ in step.task.code],
 class Step(NamedTuple):
     id: str
     folder: str
-    edited: List[str]       # the files of its functions
-    before: Dict[str, str]  # the lab's files
-    after: Dict[str, str]
+    edited: list[str]       # the files of its functions
+    before: dict[str, str]  # the lab's files
+    after: dict[str, str]
 
 
-def first_round(kit: pathlib.Path) -> List[Step]:
+def first_round(kit: pathlib.Path) -> list[Step]:
     """A kit from before the rounds has no such steps."""
     if not (kit / "grader/conclave/course/steps.py").is_file():
         return []
@@ -118,7 +118,7 @@ class _Screen:
             quiet_looks = 0 if is_busy else quiet_looks + 1
         self._output = b""
 
-    def verdict(self, pattern: re.Pattern[bytes] = _VERDICT) -> Optional[str]:
+    def verdict(self, pattern: re.Pattern[bytes] = _VERDICT) -> str | None:
         """Waits for the next one: PASSING, FAILING, or None if no test ran."""
         while not (found := pattern.search(self._output)):
             if not self._read(_LIMIT_S):
@@ -136,13 +136,13 @@ class Workspace:
         if self.steps:
             timed(["make", "-s", "workspace", f"DIR={directory}"], kit)
 
-    def _write(self, folder: str, files: Dict[str, str]) -> None:
+    def _write(self, folder: str, files: dict[str, str]) -> None:
         for name, text in files.items():
             path = self._directory / "labs" / folder / name
             if not path.exists() or path.read_text() != text:
                 path.write_text(text)
 
-    def _save(self, step: Step, files: Dict[str, str],
+    def _save(self, step: Step, files: dict[str, str],
               is_broken: bool = False) -> None:
         """Also changes the linked node, so that no result can be reused."""
         self._edits += 1
@@ -151,7 +151,7 @@ class Workspace:
             f"__attribute__((used)) static const int edit_{self._edits} = 1;"
         self._write(step.folder, {**files, name: f"{files[name]}{line}\n"})
 
-    def measure(self, step_id: str, pauses: bool = False) -> Dict[str, Times]:
+    def measure(self, step_id: str, pauses: bool = False) -> dict[str, Times]:
         """Saves the step's solution, and then the code from before the step.
         With `pauses`, it then saves the solution again after a minute. Leaves
         out a save that does not get the intended verdict."""
@@ -172,9 +172,9 @@ class Workspace:
         return {row: times for row, (verdict, times) in saves.items()
                 if verdict == (FAILING if row == FAILING else PASSING)}
 
-    def _repair(self, screen: _Screen, step: Step, files: Dict[str, str],
-                pause_s: Tuple[float, float] = _SHORT_PAUSE_S
-                ) -> Tuple[Optional[str], Times]:
+    def _repair(self, screen: _Screen, step: Step, files: dict[str, str],
+                pause_s: tuple[float, float] = _SHORT_PAUSE_S
+                ) -> tuple[str | None, Times]:
         """Waits for the compile error, and then times a save of the files."""
         screen.verdict(_ERROR)
         screen.wait_until_idle()
@@ -186,9 +186,9 @@ class Workspace:
                               screen.cpu_s() - began_cpu_s)
 
 
-def pairs(base: Workspace, this: Workspace, sample: Optional[int],
+def pairs(base: Workspace, this: Workspace, sample: int | None,
           pauses: bool = False
-          ) -> Iterator[Tuple[str, str, Optional[Times], Optional[Times]]]:
+          ) -> Iterator[tuple[str, str, Times | None, Times | None]]:
     """(step, row, base's times, this kit's times) for the steps of both kits,
     or for an evenly spaced sample. The kits take turns to go first. With
     `pauses`, some steps also have the row PAUSED."""

@@ -20,7 +20,6 @@ import sys
 import tempfile
 import time
 from dataclasses import dataclass
-from typing import Dict, List, Tuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
@@ -107,7 +106,7 @@ async def expect_ok(replies: "asyncio.Queue[bytes]") -> None:
         raise Stalled(f"a node replied {reply!r}")
 
 
-async def find_leaders(clients: Dict[int, int]) -> List[int]:
+async def find_leaders(clients: dict[int, int]) -> list[int]:
     """The client ports of the groups' leaders, in the order of the groups."""
     give_up = time.monotonic() + LIMIT_S
     while time.monotonic() < give_up:
@@ -131,10 +130,10 @@ async def spread_shards(port: int) -> None:
             await expect_ok(replies)
 
 
-async def measure(leaders: List[int], replies: "asyncio.Queue[bytes]",
+async def measure(leaders: list[int], replies: "asyncio.Queue[bytes]",
                   seconds: float) -> Figures:
     """Counts from one commit to the first commit that is `seconds` later."""
-    def mark() -> Tuple[float, int]:
+    def mark() -> tuple[float, int]:
         entries = sum(int(info(port)["commit"]) for port in leaders)
         return time.monotonic(), entries
 
@@ -157,7 +156,7 @@ async def run(binary: pathlib.Path, delay_ms: int, seconds: float) -> None:
         free = iter(stack.enter_context(
             contextlib.closing(ports.claim(3 * len(NODES)))).ports)
         relays = Relays()
-        clients: Dict[int, int] = {}
+        clients: dict[int, int] = {}
         config = CONFIG
         for node in NODES:
             listen, dial, clients[node] = itertools.islice(free, 3)
@@ -178,8 +177,8 @@ async def run(binary: pathlib.Path, delay_ms: int, seconds: float) -> None:
         mset = encode_command("MSET", *(word for shard in range(10)
                                         for word in (key_in(shard), "1")))
         replies: "asyncio.Queue[bytes]" = asyncio.Queue()
-        tasks: List["asyncio.Task[None]"] = []
-        rows: List[Figures] = []
+        tasks: list["asyncio.Task[None]"] = []
+        rows: list[Figures] = []
         for count in CLIENTS:
             while len(tasks) < count:
                 tasks.append(asyncio.ensure_future(

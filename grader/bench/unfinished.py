@@ -9,7 +9,7 @@ import random
 import re
 import shutil
 import sys
-from typing import Any, Dict, Iterator, List, Optional, Sequence, Set, Tuple
+from typing import Any, Iterator, Sequence
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "selftest/support"))
 
@@ -28,7 +28,7 @@ KINDS = "core", "elective", "core", "own design", "core"  # in turn
 MAX_DISTANCE = 5  # of the bug's step from the last written one
 MAX_TRIES = 3     # bugs for one step
 MAX_LINES = 20    # of a report on correct code
-Case = Dict[str, Any]
+Case = dict[str, Any]
 
 
 def _own_design(folder: str, rng: random.Random, work: pathlib.Path) -> Files:
@@ -41,7 +41,7 @@ def _own_design(folder: str, rng: random.Random, work: pathlib.Path) -> Files:
     return {path.name: path.read_text() for path in (work / folder).iterdir()}
 
 
-def _mutants(files: Files) -> Dict[str, Any]:
+def _mutants(files: Files) -> dict[str, Any]:
     return {name: mutant for file in files if file.endswith(".c")
             for name, mutant in mutants_in("", file, files[file]).items()}
 
@@ -67,14 +67,14 @@ def _bugs(step: Step, last: Step, clean: Files, is_model: bool,
             yield {**clean, mutant.file: text}
 
 
-def _faulty(clean: Files, buggy: Files) -> Set[str]:
+def _faulty(clean: Files, buggy: Files) -> set[str]:
     return {name for file in buggy
             for name, code in definitions(buggy[file].encode()).items()
             if name and definitions(clean[file].encode()).get(name) != code}
 
 
 def _check(learner: labs.Learner, code: labs.Labs, way: Sequence[Step],
-           lab: str) -> Optional[bool]:
+           lab: str) -> bool | None:
     """Whether a lab's written steps pass. None if the code does not build or
     does not return."""
     learner.write(code)
@@ -86,9 +86,9 @@ def _check(learner: labs.Learner, code: labs.Labs, way: Sequence[Step],
     return None if is_useless else status == 0
 
 
-def _choose(learner: labs.Learner, kind: str, distance: Optional[int],
+def _choose(learner: labs.Learner, kind: str, distance: int | None,
             rng: random.Random
-            ) -> Tuple[List[Step], labs.Labs, labs.Labs, Case]:
+            ) -> tuple[list[Step], labs.Labs, labs.Labs, Case]:
     """The written steps, the code before the last one and after it, and the
     facts of the bug. `distance` is None for correct code."""
     steps = [step for step, after in zip(labs.route(), labs.route()[1:])
@@ -153,7 +153,7 @@ def _run(learner: labs.Learner, seed: int, number: int, has_bug: bool) -> Case:
             "next": results["labs"][0].get("next_step", {})}
 
 
-def measure(seed: int, counts: Tuple[int, int], skip: int, out: pathlib.Path,
+def measure(seed: int, counts: tuple[int, int], skip: int, out: pathlib.Path,
             resumes: bool) -> Iterator[Case]:
     """`counts` are the numbers of cases with a bug and without one."""
     if not resumes:  # It has a copy of the grader.
@@ -174,7 +174,7 @@ def measure(seed: int, counts: Tuple[int, int], skip: int, out: pathlib.Path,
             yield case
 
 
-def _facts(case: Case) -> Dict[str, bool]:
+def _facts(case: Case) -> dict[str, bool]:
     screen = case["screen"]
     named = "".join(re.findall(r"(?m)^Next: (\w+/[\w-]+)", screen))
     suspects = re.findall(r"(?m)^(?:  suspects)? +\S+\.c:\d+  (\w+)$",

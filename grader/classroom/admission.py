@@ -10,7 +10,7 @@ import contextlib
 import dataclasses
 import pathlib
 import tempfile
-from typing import List, Mapping, Optional, Sequence, Set
+from typing import Mapping, Sequence
 
 from basics import on_disk
 
@@ -50,11 +50,11 @@ def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
             raise Trouble(f"{text}, or add --reassign. Nothing was changed")
 
 
-def _has_name(one: Optional[Graded], entry: Entry) -> bool:
+def _has_name(one: Graded | None, entry: Entry) -> bool:
     return one is not None and one.person.submission == entry.shown
 
 
-def _was_graded(entry: Entry, one: Optional[Graded],
+def _was_graded(entry: Entry, one: Graded | None,
                 records: Sequence[history.Record]) -> bool:
     """Whether a result or a record has the same file names and content."""
     uploads = {old.upload for old in records if old.submission == entry.shown}
@@ -67,7 +67,7 @@ def _was_graded(entry: Entry, one: Optional[Graded],
 
 def _has_sources(entry: Entry, one: Graded) -> bool:
     """Compares the files, for a result without the download's digest."""
-    def sources(top: pathlib.Path) -> Set[bytes]:
+    def sources(top: pathlib.Path) -> set[bytes]:
         return {path.read_bytes() for path in on_disk.files_below(top)
                 if path.suffix == ".c"}
 
@@ -79,7 +79,7 @@ def _has_sources(entry: Entry, one: Graded) -> bool:
 
 
 def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str],
-           is_whole_class: bool, wanted: Wanted) -> List[Entry]:
+           is_whole_class: bool, wanted: Wanted) -> list[Entry]:
     """Saves the work that these entries replace, and gives each entry the
     attempt to grade. A partner who needs other files gets an extra entry."""
     results = inputs.results

@@ -14,7 +14,7 @@ import datetime
 import os
 import pathlib
 import tempfile
-from typing import List, Optional, Sequence
+from typing import Sequence
 
 from basics import on_disk, privacy
 
@@ -79,7 +79,7 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
     return entry
 
 
-def applied(found: Sequence[Entry], inputs: Inputs) -> List[Entry]:
+def applied(found: Sequence[Entry], inputs: Inputs) -> list[Entry]:
     """A download's entries, with the given files that still count."""
     by_student = {entry.student: entry for entry in found}
     for place in on_disk.children(inputs.results / GIVEN):
@@ -112,7 +112,7 @@ def _row_of(name: str, inputs: Inputs, labs: Sequence[str]) -> Graded:
     return next(upload for upload in own if upload.student == home)
 
 
-def _replaced(place: pathlib.Path) -> Optional[Graded]:
+def _replaced(place: pathlib.Path) -> Graded | None:
     facts = store.read_json(place / _RECORD)
     return Graded.of(place.name, place, facts) if facts else None
 
@@ -134,7 +134,7 @@ def _entry(place: pathlib.Path, row: Graded) -> Entry:
 
 
 def _first_upload(entry: Entry, found: Sequence[Entry], inputs: Inputs
-                  ) -> Optional[Entry]:
+                  ) -> Entry | None:
     """A student who had no upload may have one now, under another name."""
     own = entry.people[0]
     rows = [upload.row(inputs.results) for upload in found]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pathlib
 import shutil
-from typing import Any, Dict, List, Mapping, Sequence
+from typing import Any, Mapping, Sequence
 
 from basics import on_disk, privacy
 
@@ -20,7 +20,7 @@ from .results import history, pending, store
 from .roster.renames import KnownStudents
 
 
-def join_renamed(results: pathlib.Path) -> List[str]:
+def join_renamed(results: pathlib.Path) -> list[str]:
     """Returns a note about the students whose results were joined, if any."""
     if not KnownStudents(results).split:
         return []
@@ -49,7 +49,7 @@ def join_renamed(results: pathlib.Path) -> List[str]:
     return [f"note: results with the same id were joined: {pairs}"]
 
 
-def _renamed(names: Sequence[str], split: Mapping[str, str]) -> List[str]:
+def _renamed(names: Sequence[str], split: Mapping[str, str]) -> list[str]:
     return list(dict.fromkeys(split.get(name, name) for name in names))
 
 
@@ -85,7 +85,7 @@ def _move_results(results: pathlib.Path, former: str, name: str,
         shutil.rmtree(results / kind / former, ignore_errors=True)
 
 
-def _rename_in(facts: Dict[str, Any], name: str, known: KnownStudents) -> None:
+def _rename_in(facts: dict[str, Any], name: str, known: KnownStudents) -> None:
     """`facts` is a meta.json, or its counterpart in class.json."""
     split = known.split
     students = {name: facts}

@@ -7,7 +7,6 @@ from __future__ import annotations
 import pathlib
 import sys
 import tempfile
-from typing import List
 
 from basics import lab_names, strays
 from conclave.common import contents
@@ -23,7 +22,7 @@ _UNUSED = "grader/conclave/learn/", "solution/released/"
 
 def _tour_files() -> str:
     """The digests of the recordings, the figures, and all their inputs."""
-    names: List[str] = []
+    names: list[str] = []
     for top in (*contents.KIT, "solution", "docs/images", "grader/manual"):
         names += contents.files(top, str(blocks.ROOT))
     return ascii([

@@ -8,14 +8,14 @@ import re
 import socket
 import subprocess
 import tempfile
-from typing import Dict, List, Sequence, Set, Tuple
+from typing import Sequence
 
 from conclave.common import ports
 
 STORES = "kv", "sharding", "transactions"
 
 
-def served_by(program: pathlib.Path) -> Set[str]:
+def served_by(program: pathlib.Path) -> set[str]:
     with tempfile.TemporaryDirectory() as name, ports.claim(2) as block:
         peers, clients = block.ports[:2]
         pathlib.Path(name, "conf").write_text(
@@ -36,15 +36,15 @@ def served_by(program: pathlib.Path) -> Set[str]:
                 node.kill()
 
 
-def groups_in(table: str) -> Dict[str, str]:
+def groups_in(table: str) -> dict[str, str]:
     return {name: group for group, names in re.findall(
         r"^\| ([^|]+) \| `([A-Z ]+)`", table, re.M) for name in names.split()}
 
 
-def rows(groups: Dict[str, str],
-         served: Sequence[Set[str]]) -> List[List[str]]:
+def rows(groups: dict[str, str],
+         served: Sequence[set[str]]) -> list[list[str]]:
     """One row for the commands of a group that the same stores have."""
-    names: Dict[Tuple[str, ...], List[str]] = {}
+    names: dict[tuple[str, ...], list[str]] = {}
     for name, group in groups.items():
         cells = ["yes" if name in store else "no" for store in served]
         names.setdefault((group, *cells), []).append(name)

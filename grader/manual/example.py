@@ -13,7 +13,6 @@ import re
 import shutil
 import subprocess
 import sys
-from typing import List
 
 from conclave.submissions.build import build_word
 
@@ -36,7 +35,7 @@ BUGGY = """\
 
 
 @functools.lru_cache(maxsize=None)
-def grade(body: str, *arguments: str) -> List[str]:
+def grade(body: str, *arguments: str) -> list[str]:
     """Grades labs 1 and 2 with this body of set_vote. Returns the report
     as it would be for code in labs/."""
     labs = os.path.join(build_word(), "example")
@@ -57,13 +56,13 @@ def grade(body: str, *arguments: str) -> List[str]:
     return output.replace(labs, "labs").splitlines()
 
 
-def _report() -> List[str]:
+def _report() -> list[str]:
     lines = grade(BUGGY, TEST)
     return lines[next(at for at, line in enumerate(lines)
                       if line.startswith(f"FAILED {TEST}")):]
 
 
-def _pass() -> List[str]:
+def _pass() -> list[str]:
     """The lab's row of the score table, without the time that it took."""
     rows = []
     for line in grade(PROVIDED, TEST):

@@ -6,7 +6,6 @@ from __future__ import annotations
 import copy
 import pathlib
 import re
-from typing import Dict
 
 from conclave.picture import picture
 from conclave.picture.shapes import svg, text
@@ -66,7 +65,7 @@ def _frame(view: View, following: View) -> str:
         re.sub(r'data-(\w+)="([^"]*)"', r"--\1:\2;", found[0])), drawn)
 
 
-def generated(runner: Runner) -> Dict[pathlib.Path, str]:
+def generated(runner: Runner) -> dict[pathlib.Path, str]:
     """Each `expect` line is a frame, so no caption outlives its truth."""
     scenario = parse(
         pathlib.Path(__file__).with_suffix(".scenario").read_text("utf-8"))

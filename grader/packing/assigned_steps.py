@@ -5,7 +5,6 @@ from __future__ import annotations
 import pathlib
 import re
 import textwrap
-from typing import Dict, List, Tuple
 
 from conclave.course import deadline_steps, tasks
 from conclave.course.markdown import masked, unmasked
@@ -66,7 +65,7 @@ def mark_assignment(text: str, itinerary: Itinerary, lab: str) -> Pages:
     step before that one stays, because later steps build on it."""
     deadlines = [deadline for deadline in itinerary.deadlines(lab)
                  if deadline.steps]
-    headings: Dict[str, str] = {}
+    headings: dict[str, str] = {}
     for deadline in deadlines:
         count = len(headings) + len(deadline.steps)
         for position, step in enumerate(deadline.steps, len(headings) + 1):
@@ -135,7 +134,7 @@ def _joined(*paragraphs: str) -> str:
     return "\n\n".join(text.strip() for text in paragraphs if text) + "\n"
 
 
-def _split_opening(text: str) -> Tuple[str, str, str]:
+def _split_opening(text: str) -> tuple[str, str, str]:
     """The title, the text before the next heading, and the rest."""
     title, _, rest = text.partition("\n")
     following = _NEXT_STEP.search(rest)
@@ -166,12 +165,12 @@ def _end_of(text: str, step: Task) -> int:
     return following.start() if following else len(text)
 
 
-def _questions(itinerary: Itinerary, lab: str) -> List[int]:
+def _questions(itinerary: Itinerary, lab: str) -> list[int]:
     return [number for deadline in itinerary.deadlines(lab)
             for number in deadline.questions]
 
 
-def _split_questions(text: str, assigned: List[int]) -> Pages:
+def _split_questions(text: str, assigned: list[int]) -> Pages:
     """The questions keep their numbers, which the model answers use. They
     become paragraphs, because Markdown would renumber a list with gaps."""
     section = deadline_steps.QUESTIONS.search(text)

@@ -6,7 +6,6 @@ A course may assign optional steps.
 from __future__ import annotations
 
 import re
-from typing import Dict
 
 from conclave.course import markdown, tasks
 from conclave.course.discover import Course
@@ -37,7 +36,7 @@ def announce(text: str, itinerary: Itinerary, original: Course) -> str:
     return markdown.unmasked("".join(sections))
 
 
-def _with_points(section: str, points: Dict[str, int]) -> str:
+def _with_points(section: str, points: dict[str, int]) -> str:
     def heading(found: re.Match[str]) -> str:
         if found["label"] not in points:
             return found[0]

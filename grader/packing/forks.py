@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
-from typing import List, Sequence
+from typing import Sequence
 
 from basics.git import conflict_line
 from conclave.course import inputs
@@ -38,7 +38,7 @@ def origin(course: str, labs: Sequence[str]) -> str:
     return f"This package was built {source}. Its labs: {', '.join(labs)}."
 
 
-def tracked_secret(plan: CourseFile) -> List[str]:
+def tracked_secret(plan: CourseFile) -> list[str]:
     if plan.secret and is_tracked(plan.secret):
         return [f"warning: git tracks the secret {plan.secret}, so every "
                 "clone has it; remove it with git rm --cached, and create a "

@@ -9,7 +9,7 @@ from __future__ import annotations
 import pathlib
 import re
 from dataclasses import replace
-from typing import Collection, Dict, Optional
+from typing import Collection
 
 from conclave.course import kit
 from conclave.course.discover import Course
@@ -22,8 +22,8 @@ _OPTIONAL = re.compile(
     r"<!-- lab 12 -->(?s:.*?)<!-- /lab 12 -->|^  hunt  .*\n", re.MULTILINE)
 
 
-def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
-        numbers: Optional[Collection[int]] = None, has_hidden: bool = False,
+def add(files: dict[str, Entry], root: pathlib.Path, course: Course,
+        numbers: Collection[int] | None = None, has_hidden: bool = False,
         is_local: bool = False) -> Course:
     """Adds the parts that follow the labs with these numbers; returns them.
     has_hidden: also the nodes that students do not get. Trouble,
@@ -51,7 +51,7 @@ def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
         one: course.lab.parts[one] for one in letters}), tuple(given))
 
 
-def forget(files: Dict[str, Entry]) -> None:
+def forget(files: dict[str, Entry]) -> None:
     """Removes the passages about lab 12 from the pages of a package without
     it."""
     for name in files:

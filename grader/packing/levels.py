@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Callable, Dict, List, Sequence
+from typing import Callable, Sequence
 
 from basics.manifest import OPEN_LABS
 from conclave.course import contracts, guidance, hints_format, starters, tasks
@@ -35,7 +35,7 @@ BLOCK = re.compile(
 _SENTENCE = re.compile(r".+?(?:[.!?]\)?\s+(?=[A-Z`\[(*])|\Z)", re.DOTALL)
 
 
-def apply(files: Dict[str, Entry], root: pathlib.Path, plan: CourseFile
+def apply(files: dict[str, Entry], root: pathlib.Path, plan: CourseFile
           ) -> None:
     """Edits the files of a package."""
     folders = sorted({name.split("/")[1] for name in files
@@ -66,7 +66,7 @@ def apply(files: Dict[str, Entry], root: pathlib.Path, plan: CourseFile
         files[OPEN_LABS] = Entry("".join(record).encode())
 
 
-def remove_self_study(files: Dict[str, Entry]) -> None:
+def remove_self_study(files: dict[str, Entry]) -> None:
     """A class's manual does not explain how to get model answers."""
     for name in [name for name in files if re.fullmatch(r"docs/.*\.md", name)]:
         _edit(files, name, lambda text: without_mentions(
@@ -74,8 +74,8 @@ def remove_self_study(files: Dict[str, Entry]) -> None:
             ["#studying-alone", "`--model", "--use-model"]))
 
 
-def _replace_skeleton(files: Dict[str, Entry], root: pathlib.Path, folder: str
-                      ) -> List[str]:
+def _replace_skeleton(files: dict[str, Entry], root: pathlib.Path, folder: str
+                      ) -> list[str]:
     """Returns what a page must no longer contain: the names of the private
     headers, and links to the skeleton's other files."""
     starting = starters.files(root, folder)
@@ -94,7 +94,7 @@ def _replace_skeleton(files: Dict[str, Entry], root: pathlib.Path, folder: str
               if name not in files)]
 
 
-def _keep_recipes(files: Dict[str, Entry], folder: str) -> bool:
+def _keep_recipes(files: dict[str, Entry], folder: str) -> bool:
     """Removes the hints from a lab's hints.md. Returns whether it has any
     recipe."""
     name = f"labs/{folder}/{tasks.HINTS}"
@@ -111,7 +111,7 @@ def _keep_recipes(files: Dict[str, Entry], folder: str) -> bool:
     return bool(kept)
 
 
-def _edit(files: Dict[str, Entry], name: str, change: Callable[[str], str]
+def _edit(files: dict[str, Entry], name: str, change: Callable[[str], str]
           ) -> None:
     if name in files:
         before = files[name].content.decode()

@@ -7,7 +7,7 @@ import pathlib
 import posixpath
 import re
 import urllib.parse
-from typing import Collection, Dict, Mapping
+from typing import Collection, Mapping
 
 from conclave.course import markdown, tasks
 
@@ -41,7 +41,7 @@ def slug(heading: str) -> str:
     return words.replace(" ", "-")
 
 
-def step_addresses(assignments: Mapping[str, str]) -> Dict[str, str]:
+def step_addresses(assignments: Mapping[str, str]) -> dict[str, str]:
     """For each step's name, its heading's address from a page in docs/."""
     addresses = {}
     for page, text in assignments.items():
@@ -76,7 +76,7 @@ def _packed_map(text: str, files: Collection[str]) -> str:
     return packed
 
 
-def fit(root: pathlib.Path, files: Dict[str, Entry],
+def fit(root: pathlib.Path, files: dict[str, Entry],
         absent_labs: Collection[str]) -> None:
     """Edits the pages. A link to a file that stays in `root` becomes text."""
     def kept(link: re.Match[str]) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import datetime
 import math
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 from basics import step_names
 from conclave.common import times
@@ -18,7 +18,7 @@ from conclave.course.maximum import Maximum
 
 from .assignments import literal
 
-Row = Tuple[str, str]
+Row = tuple[str, str]
 
 
 def date(plan: CourseFile, section: Assignment) -> str:
@@ -95,7 +95,7 @@ def _table(rows: Sequence[Row]) -> str:
 
 
 def _rows(itinerary: Itinerary, deadline: Deadline, course: Course
-          ) -> List[Row]:
+          ) -> list[Row]:
     plan, section = itinerary.plan, deadline.section
     share = weight(plan, [section])
     return [("Due", date(plan, section)),

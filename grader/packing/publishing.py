@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import datetime
 import math
-from typing import List, Optional, Sequence, Tuple
+from typing import Sequence
 
 from basics import on_disk
 from classroom.common import trouble
@@ -24,7 +24,7 @@ _CATCH_UP_DAYS = 4  # for a student who needs an earlier lab's solution
 
 
 def _last_deadline(plan: CourseFile, section: Assignment
-                   ) -> Optional[Tuple[datetime.datetime, lateness.Late]]:
+                   ) -> tuple[datetime.datetime, lateness.Late] | None:
     """A deadline for its last student, and its late policy. Raises
     trouble.Trouble for an invalid input file."""
     policy = plan.policy_of(section)
@@ -48,7 +48,7 @@ def _last_deadline(plan: CourseFile, section: Assignment
     return last.astimezone(late.zone), late
 
 
-def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
+def closes(plan: CourseFile, lab: str) -> datetime.datetime | None:
     """When the lab closes for its last student; None if it never does.
     Raises trouble.Trouble for an invalid input file."""
     ends = [_closes(plan, section) for section in plan.sections_of(lab)]
@@ -56,7 +56,7 @@ def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
 
 
 def _closes(plan: CourseFile, section: Assignment
-            ) -> Optional[datetime.datetime]:
+            ) -> datetime.datetime | None:
     found = _last_deadline(plan, section)
     if found is None:
         return None
@@ -89,7 +89,7 @@ def why_open(plan: CourseFile, lab: str) -> str:
 
 
 def catch_up_notes(plan: CourseFile, section: Assignment,
-                   below: Sequence[str]) -> List[str]:
+                   below: Sequence[str]) -> list[str]:
     """A note for each lab in `below` whose solution can be handed out only
     shortly before a deadline that builds on it, or even after it."""
     due, notes = plan.deadline(section), []
@@ -111,7 +111,7 @@ def catch_up_notes(plan: CourseFile, section: Assignment,
     return notes
 
 
-def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> List[str]:
+def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> list[str]:
     """A warning for each of `labs` whose `what` would be published early."""
     texts = []
     for lab in labs:
@@ -122,7 +122,7 @@ def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> List[str]:
     return texts
 
 
-def past_labs(plan: CourseFile) -> List[str]:
+def past_labs(plan: CourseFile) -> list[str]:
     """The closed labs. A lab that never closes counts after its last deadline,
     because course files need not set closed_after_days. Raises Trouble if
     there is none."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import itertools
 import re
-from typing import Collection, List, NamedTuple, Tuple
+from typing import Collection, NamedTuple
 
 from conclave.course import tasks
 
@@ -60,8 +60,8 @@ def split_declared(text: str, unassigned: Collection[str]) -> Pages:
     return Pages(first, second)
 
 
-def _split_blocks(text: str, unassigned: Collection[str]) -> Tuple[str, str]:
-    moved: List[str] = []
+def _split_blocks(text: str, unassigned: Collection[str]) -> tuple[str, str]:
+    moved: list[str] = []
 
     def take(block: re.Match[str]) -> str:
         declared = tasks.DECLARED_STEP.search(block[0])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
-from typing import Collection, Dict
+from typing import Collection
 
 from conclave.course import inputs
 from conclave.playground import tours
@@ -15,7 +15,7 @@ from .archive import Entry, replace
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-def pages(absent_labs: Collection[str]) -> Dict[str, Entry]:
+def pages(absent_labs: Collection[str]) -> dict[str, Entry]:
     directory = ROOT / build_word() / "tours"
     kit = inputs.of_kit(ROOT, directory / "kit.json", with_sources=False)
     key = kit.files.encode()

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-from typing import Iterator, Optional, Sequence
+from typing import Iterator, Sequence
 
 from basics import git, atomic
 from basics.manifest import MANIFEST, Trouble, digest, read_manifest
@@ -122,7 +122,7 @@ def _agrees() -> bool:
         return False
 
 
-def main(words: Optional[Sequence[str]] = None) -> int:
+def main(words: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(
         description="Updates the kit and keeps your work.")
     parser.add_argument("kit", type=pathlib.Path,

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import (Any, Dict, List, Mapping, NamedTuple, Optional, Sequence,
-                    Tuple)
+from typing import Any, Mapping, NamedTuple, Sequence
 
 from conclave.demo.conditions import Condition, State, observed_as, role
 from conclave.demo.lab import LabDemo, Requirement, Step, Story
@@ -53,11 +52,11 @@ class _Queue(NamedTuple):
                     "")
 
 
-_Curve = Tuple[int, bytes]  # a consumer's node, and a kind of queue
-_Backlogs = Dict[_Curve, int]
+_Curve = tuple[int, bytes]  # a consumer's node, and a kind of queue
+_Backlogs = dict[_Curve, int]
 
 
-def _queues(replies: Mapping[int, Sequence[Any]]) -> List[_Queue]:
+def _queues(replies: Mapping[int, Sequence[Any]]) -> list[_Queue]:
     """Each node's first reply is to QUEUES, and its second to REACHABLE."""
     return [_Queue(node, *row) for node in sorted(replies)
             for reply in replies[node][:1] for row in reply]
@@ -103,7 +102,7 @@ class _History:
     """The backlogs since the first item."""
 
     def __init__(self) -> None:
-        self._samples: List[Tuple[float, _Backlogs]] = []
+        self._samples: list[tuple[float, _Backlogs]] = []
 
     def _add(self, now_s: float, backlogs: _Backlogs) -> None:
         if len(self._samples) == _MOST_SAMPLES:
@@ -115,7 +114,7 @@ class _History:
         if backlogs or self._samples:
             self._samples.append((now_s, backlogs))
 
-    def _columns(self) -> Tuple[List[_Backlogs], int]:
+    def _columns(self) -> tuple[list[_Backlogs], int]:
         """The last sample of each period, and the seconds that they
         cover."""
         if not self._samples:
@@ -134,7 +133,7 @@ class _History:
             return Overview()
         backlogs = _backlogs(queues)
         self._add(max(report.at_s for report in reports.values()), backlogs)
-        tags: Dict[int, List[List[Tag]]] = {}
+        tags: dict[int, list[list[Tag]]] = {}
         for (node, name), count in sorted(backlogs.items()):
             kind = _KINDS[name]
             if len(tags.setdefault(node, [])) < 2:
@@ -150,7 +149,7 @@ class _History:
                         tags=tags, curves=("backlog", curves))
 
 
-def _queues_in(state: State) -> List[_Queue]:
+def _queues_in(state: State) -> list[_Queue]:
     return _queues({node: one.replies for node, one in state.nodes.items()})
 
 
@@ -173,10 +172,9 @@ def _has_backlog(node: int, kind: bytes, least: int,
 def _producer(number: int, sent: int, error: str = "") -> Condition:
     """About one of node 1's queues."""
     def holds(state: State) -> bool:
-        queue: Optional[_Queue] = next((one for one in _queues_in(state)
-                                        if (one.node,
-                                            one.number) == (1, number)),
-                                       None)
+        queue: _Queue | None = next((one for one in _queues_in(state)
+                                     if (one.node, one.number) == (1, number)),
+                                    None)
         return queue is not None and (queue.sent, queue.error) == (sent, error)
 
     return observed_as(_described, holds)

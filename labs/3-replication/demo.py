@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import List, Tuple
 
 from conclave.demo.lab import Column, LabDemo, Requirement
 
 
-def _entry(data: bytes) -> List[Tuple[str, str]]:
+def _entry(data: bytes) -> list[tuple[str, str]]:
     return [(data.decode(errors="replace"), "")]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import struct
-from typing import Any, Awaitable, Callable, Coroutine, Optional
+from typing import Any, Awaitable, Callable, Coroutine
 
 PREFACE = struct.Struct("<8sQIIQ")
 HEAD = struct.Struct("<IBBHQ")  # length, magic, type, method, call ID
@@ -58,7 +58,7 @@ class Network:
         self._cluster, self._me, self._incarnation = cluster, me, incarnation
         self._dial = dial
         self._writers: dict[int, asyncio.StreamWriter] = {}
-        self._pending: dict[int, asyncio.Future[Optional[bytes]]] = {}
+        self._pending: dict[int, asyncio.Future[bytes | None]] = {}
         self._call_ids = itertools.count(1)
 
     async def start(self, listen: str) -> None:
@@ -70,7 +70,7 @@ class Network:
 
     async def call(
         self, peer: int, method: int, body: bytes, timeout_s: float
-    ) -> Optional[bytes]:
+    ) -> bytes | None:
         """The reply's body, or None after an error or a timeout."""
         call = next(self._call_ids)
         reply = self._pending[call] = (

@@ -7,7 +7,6 @@ import asyncio
 import pathlib
 import signal
 import sys
-from typing import Optional
 
 from network import Network, split_address
 from raft import Raft
@@ -67,7 +66,7 @@ class Clients:
             return await self._propose(args[0], limit_s)
         return "+OK" if await raft.confirm(limit_s) else "-LOST"
 
-    async def _propose(self, command: bytes, limit_s: Optional[float]) -> str:
+    async def _propose(self, command: bytes, limit_s: float | None) -> str:
         raft = self._raft
         if self._free_slots == 0:
             return "-BUSY"

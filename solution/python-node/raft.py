@@ -6,7 +6,7 @@ import asyncio
 import random
 import struct
 import time
-from typing import Callable, Optional
+from typing import Callable
 
 from network import Network, spawn
 from storage import APPLY, Entry, Record, Store
@@ -48,7 +48,7 @@ class Raft:
         network: Network,
     ):
         self.me, self.peers, self.store = me, peers, store
-        self.leader: Optional[int] = None
+        self.leader: int | None = None
         self.commit = self.applied = 0
         self._seconds = seconds  # the configured duration with this name
         self._record, self._network = record, network
@@ -73,7 +73,7 @@ class Raft:
                 waiter.set_result(None)
 
     async def until(
-        self, holds: Callable[[], bool], limit_s: Optional[float] = None
+        self, holds: Callable[[], bool], limit_s: float | None = None
     ) -> None:
         """Waits until the condition holds or the time is over."""
         deadline = time.monotonic() + (1e6 if limit_s is None else limit_s)
@@ -241,7 +241,7 @@ class Raft:
         self._notify()
         return len(self.store.log)
 
-    async def confirm(self, limit_s: Optional[float]) -> bool:
+    async def confirm(self, limit_s: float | None) -> bool:
         """Whether a majority still follows this leader."""
         self._round += 1
         term, wanted = self.store.term, self._round

@@ -7,7 +7,6 @@ import os
 import pathlib
 import pickle
 import struct
-from typing import Optional
 
 Entry = tuple[int, bytes]  # term, command
 START, APPLY = 0, 1
@@ -20,7 +19,7 @@ class Store:
         self, directory: pathlib.Path, initial_terms: list[int], delay_s: float
     ):
         self.term = max(initial_terms, default=0)
-        self.vote: Optional[int] = None
+        self.vote: int | None = None
         self.log: list[Entry] = [(term, b"") for term in initial_terms]
         self._path = directory / "state"
         if self._path.exists():
@@ -31,7 +30,7 @@ class Store:
         self._delay_s = delay_s
         self._lock = asyncio.Lock()
 
-    def _state(self) -> tuple[int, Optional[int], list[Entry]]:
+    def _state(self) -> tuple[int, int | None, list[Entry]]:
         return self.term, self.vote, list(self.log)
 
     def term_at(self, index: int) -> int:

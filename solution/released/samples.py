@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import pathlib
 import tempfile
-from typing import Any, Callable, Dict, Iterator
+from typing import Any, Callable, Iterator
 
 from cluster_bench import Cluster, Connection
 from conclave.common import ports
@@ -61,7 +61,7 @@ def running(program: pathlib.Path, where: pathlib.Path
         yield lambda line: _text(*client.ask(*line.split()))
 
 
-def sample(program: pathlib.Path, name: str) -> Dict[str, bytes]:
+def sample(program: pathlib.Path, name: str) -> dict[str, bytes]:
     """Makes a folder, and asks the same program what there is."""
     with tempfile.TemporaryDirectory() as top:
         data = pathlib.Path(top) / "1"

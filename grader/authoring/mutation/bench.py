@@ -22,7 +22,7 @@ import signal
 import tempfile
 import time
 from dataclasses import replace
-from typing import Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Iterator, NamedTuple, Sequence
 
 from conclave.common.failure import GRADER_ERROR, GraderError
 from conclave.course import inputs, tasks
@@ -157,7 +157,7 @@ class Bench:
         return _BUILT
 
     def _try(self, mutant: Mutant, trial: Trial, node: pathlib.Path
-             ) -> Tuple[str, str]:
+             ) -> tuple[str, str]:
         """The failure or "", and the trace hash."""
         if not node.exists():
             self._build(mutant, node)
@@ -171,7 +171,7 @@ class Bench:
         return f"{result.status}: {result.observed}", ""
 
     def _control(self, trial: Trial, directory: pathlib.Path
-                 ) -> Tuple[str, str]:
+                 ) -> tuple[str, str]:
         """The trace hash, and "1" or "0" for each statement."""
         # The marks are next to the simulator, so each worker needs its own.
         simulator = directory / trial.proxy.name
@@ -191,14 +191,14 @@ class Bench:
         self._order.put(_key(trial), round(_cpu_seconds() - began, 2))
         return result.trace_hash, "".join(map(str, marks.read_bytes()))
 
-    def _code_of(self, trial: Trial) -> List[Tuple[str, str]]:
+    def _code_of(self, trial: Trial) -> list[tuple[str, str]]:
         """The files and functions that a test is about."""
-        code: List[Tuple[str, str]] = []
+        code: list[tuple[str, str]] = []
         for task in tasks.owners(self._directory, trial.name):
             code += task.code
         return code
 
-    def _ordered(self, mutant: Mutant) -> List[Trial]:
+    def _ordered(self, mutant: Mutant) -> list[Trial]:
         """Within each kind, cheap tests and likely killers come first."""
         known = self._order.values
         function = mutant.file, mutant.change.function
@@ -207,7 +207,7 @@ class Bench:
             for other in self._population.mutants.values()
             if (other.file, other.change.function) == function)
 
-        def rank(trial: Trial) -> Tuple[int, bool, float]:
+        def rank(trial: Trial) -> tuple[int, bool, float]:
             key = _key(trial)
             cost = 0.01 + known.get(key, _GUESSED_S * trial.seeds)
             chance = 1 + 10 * kills[key]

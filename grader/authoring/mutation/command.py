@@ -20,7 +20,7 @@ import pathlib
 import random
 import sys
 import tempfile
-from typing import Dict, List, Mapping, Sequence, Set, Tuple, Union
+from typing import Mapping, Sequence
 
 from conclave.command import names
 from conclave.command.options import UsageError
@@ -86,13 +86,13 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     return parser.parse_intermixed_args(arguments)
 
 
-def _labels(mutant: Mutant) -> Set[str]:
+def _labels(mutant: Mutant) -> set[str]:
     return {mutant.name, mutant.file, mutant.change.function}
 
 
 def _select(root: pathlib.Path, populations: Sequence[Population],
-            options: argparse.Namespace) -> List[Mutant]:
-    mutants: List[Mutant] = []
+            options: argparse.Namespace) -> list[Mutant]:
+    mutants: list[Mutant] = []
     for population in populations:
         mutants += population.mutants.values()
     if options.only is not None:
@@ -128,18 +128,18 @@ def _required_tests(root: pathlib.Path, course: Course, population: Population
 
 
 def _grade_all(bench: Bench, mutants: Sequence[Mutant], jobs: int,
-               report: Report) -> Dict[str, Outcome]:
+               report: Report) -> dict[str, Outcome]:
     """Prints a line for each mutant."""
-    outcomes: Dict[str, Outcome] = {}
+    outcomes: dict[str, Outcome] = {}
 
-    def grade(mutant: Mutant) -> Union[Outcome, ReferenceFails]:
+    def grade(mutant: Mutant) -> Outcome | ReferenceFails:
         try:
             return bench.grade(mutant)
         except ReferenceFails as error:
             return error
 
     def record(mutant: Mutant,
-               outcome: Union[Outcome, ReferenceFails]) -> None:
+               outcome: Outcome | ReferenceFails) -> None:
         if isinstance(outcome, ReferenceFails):
             raise outcome
         outcomes[mutant.name] = outcome
@@ -189,15 +189,15 @@ def _run_lab(root: pathlib.Path, labs: Sequence[Lab], course: Course,
         return _grade_all(bench, mutants, jobs, report)
 
 
-def _test_ids(courses: Sequence[Course]) -> Set[str]:
-    ids: Set[str] = set()
+def _test_ids(courses: Sequence[Course]) -> set[str]:
+    ids: set[str] = set()
     for course in courses:
         ids.update(discover.test_id(course.lab, test) for test in course.tests)
     return ids
 
 
 def _targets(root: pathlib.Path, courses: Sequence[Course],
-             options: argparse.Namespace) -> List[Tuple[Course, Population]]:
+             options: argparse.Namespace) -> list[tuple[Course, Population]]:
     """The tests and the mutants of each chosen lab, or of its deadlines."""
     with_checks = [Course(course.lab, course.lab.with_checks(course.tests))
                    for course in courses]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import pathlib
-from typing import Any, Callable, Dict
+from typing import Any, Callable
 
 
 class Memo:
@@ -13,7 +13,7 @@ class Memo:
         path.parent.mkdir(parents=True, exist_ok=True)
         self._path = path
         self._read_bytes = 0
-        self.values: Dict[str, Any] = {}
+        self.values: dict[str, Any] = {}
         self.refresh()
 
     def refresh(self) -> None:

@@ -10,7 +10,7 @@ import os
 import pathlib
 import shlex
 import subprocess
-from typing import Dict, List, Mapping, Sequence
+from typing import Mapping, Sequence
 
 from conclave.common.failure import GraderError
 from conclave.course.spec import Lab
@@ -30,8 +30,8 @@ class Nodes:
     def __init__(self, builder: Builder, lab: Lab, files: Files):
         self._root = builder.root
         self._ask_make(builder, lab, f"solution/{lab.folder}/{min(files)}")
-        self.objects: Dict[str, pathlib.Path] = {}
-        self.first_probe: Dict[str, int] = {}
+        self.objects: dict[str, pathlib.Path] = {}
+        self.first_probe: dict[str, int] = {}
         self.probe_count = 0
         probed = {}
         for file, text in files.items():
@@ -80,7 +80,7 @@ class Nodes:
         return done.stdout
 
 
-def _arguments(commands: str, mark: str, end: str) -> List[str]:
+def _arguments(commands: str, mark: str, end: str) -> list[str]:
     """The command that contains `mark`, up to the argument `end`."""
     for line in commands.replace("\\\n", " ").splitlines():
         if mark in line:

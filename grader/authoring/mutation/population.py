@@ -9,7 +9,7 @@ import hashlib
 import pathlib
 import subprocess
 import tempfile
-from typing import Counter, Dict, NamedTuple, Optional, Set, Tuple
+from typing import Counter, NamedTuple
 
 from conclave.common.c_source import without_comments
 from conclave.common.failure import GraderError
@@ -31,10 +31,10 @@ class Mutant(NamedTuple):
         return f"{self.file} {self.change.function}: {self.change.summary}"
 
 
-def mutants_in(folder: str, file: str, text: str) -> Dict[str, Mutant]:
+def mutants_in(folder: str, file: str, text: str) -> dict[str, Mutant]:
     """A name depends on the function and the statement, but not on its line or
     its layout. Identical statements of one function are numbered in order."""
-    seen: Counter[Tuple[str, ...]] = collections.Counter()
+    seen: Counter[tuple[str, ...]] = collections.Counter()
     mutants = {}
     for change in Source(text).changes():
         key = (change.function, change.operator, change.context,
@@ -55,7 +55,7 @@ class Population:
     Raises BadEdit."""
 
     def __init__(self, root: pathlib.Path, folder: str,
-                 deadline: Optional[Deadline] = None):
+                 deadline: Deadline | None = None):
         self.folder, self.deadline = folder, deadline
         self.through = deadline.through if deadline else ""
         partial = Partial(root / "solution" / folder)
@@ -66,11 +66,11 @@ class Population:
             self.tasks.pop()
         self.files = partial.after(self.tasks[-1].label) if self.tasks \
             else partial.sources
-        self.earlier: Set[str] = set()
+        self.earlier: set[str] = set()
         if deadline and deadline.previous:
             for file, text in partial.after(deadline.previous).items():
                 self.earlier.update(mutants_in(folder, file, text))
-        self.mutants: Dict[str, Mutant] = {}
+        self.mutants: dict[str, Mutant] = {}
         for file, text in self.files.items():
             given = mutants_in(folder, file,
                                make_skeleton(partial.sources[file], file))
@@ -87,7 +87,7 @@ class Population:
 
 
 def names_at(root: pathlib.Path, population: Population, commit: str
-             ) -> Set[str]:
+             ) -> set[str]:
     """The names of a lab's mutants in a git commit. Raises GraderError."""
     folder = population.folder
     archive = subprocess.run(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import collections
 import textwrap
-from typing import Iterable, List, Mapping
+from typing import Iterable, Mapping
 
 from . import survivors
 from .bench import (CHECK, ERROR, GRADED, HIDDEN, INVALID, SAME_CODE, SURVIVED,
@@ -24,14 +24,14 @@ _VERDICTS = {
 
 
 def problems(population: Population, explained: Mapping[str, Explanation],
-             outcomes: Mapping[str, Outcome]) -> List[str]:
+             outcomes: Mapping[str, Outcome]) -> list[str]:
     """The lines that say what an author must do; none if nothing is wrong."""
     outdated = [f"{entry.place}: the code of {name} has changed "
                 f"({entry.summary})"
                 for name, entry in explained.items()
                 if name not in population.mutants]
-    errors: List[str] = []
-    unexplained: List[str] = []
+    errors: list[str] = []
+    unexplained: list[str] = []
     for name, mutant in population.mutants.items():
         if name not in outcomes:
             continue
@@ -75,7 +75,7 @@ def classes(names: Iterable[str], explained: Mapping[str, Explanation]) -> str:
 
 
 def counts(explained: Mapping[str, Explanation],
-           outcomes: Mapping[str, Outcome]) -> List[str]:
+           outcomes: Mapping[str, Outcome]) -> list[str]:
     lines = []
     for verdict, text in _VERDICTS.items():
         names = [name for name in outcomes

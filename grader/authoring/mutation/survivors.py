@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Dict, NamedTuple
+from typing import NamedTuple
 
 from conclave.common.failure import GraderError
 
@@ -47,7 +47,7 @@ def entry_for(mutant: Mutant) -> str:
     return f"- {mutant.name} `{mutant.summary}`"
 
 
-def of(root: pathlib.Path, population: Population) -> Dict[str, Explanation]:
+def of(root: pathlib.Path, population: Population) -> dict[str, Explanation]:
     """A deadline inherits the entries of the whole lab, except those that rely
     on another test, which it may not grade. Raises GraderError."""
     whole = read(root, population.folder)
@@ -64,12 +64,12 @@ def of(root: pathlib.Path, population: Population) -> Dict[str, Explanation]:
 
 
 def read(root: pathlib.Path, folder: str, through: str = ""
-         ) -> Dict[str, Explanation]:
+         ) -> dict[str, Explanation]:
     """One file's entries by name. Raises GraderError."""
     path = root / path_of(folder, through)
     if not path.exists():
         return {}
-    found: Dict[str, Explanation] = {}
+    found: dict[str, Explanation] = {}
     text = path.read_text(encoding="utf-8-sig", errors="replace")
     for number, line in enumerate(text.split("\n"), 1):
         if not line.lstrip().startswith("- "):

@@ -10,13 +10,13 @@
 
 from __future__ import annotations
 
-from typing import Callable, Dict, FrozenSet, List, Mapping, Sequence
+from typing import Callable, Mapping, Sequence
 
 from .authors import REFERENCE
 from .meet import Meeting, Pair
 
 PASSES, BROKEN, OPEN, UNTRIED = ".", "x", "?", " "
-Blame = Dict[Pair, FrozenSet[str]]  # of pairs that fail; nobody: it is open
+Blame = dict[Pair, frozenset[str]]  # of pairs that fail; nobody: it is open
 
 
 def pair_of(one: str, other: str) -> Pair:
@@ -27,7 +27,7 @@ def pair_of(one: str, other: str) -> Pair:
 
 
 def suspects(met: Mapping[Pair, Meeting], names: Sequence[str]
-             ) -> FrozenSet[str]:
+             ) -> frozenset[str]:
     """Who fails alone, or beside the reference."""
     return frozenset(
         name for name in names if name != REFERENCE and any(
@@ -36,7 +36,7 @@ def suspects(met: Mapping[Pair, Meeting], names: Sequence[str]
 
 
 def judge(met: Mapping[Pair, Meeting], names: Sequence[str],
-          look_again: Callable[[List[str]], FrozenSet[str]]) -> Blame:
+          look_again: Callable[[list[str]], frozenset[str]]) -> Blame:
     """Whose fault each failure is. look_again: who of some fails after all,
     alone or beside the reference, in more seeds."""
     known = suspects(met, names)
@@ -48,7 +48,7 @@ def judge(met: Mapping[Pair, Meeting], names: Sequence[str],
     return {pair: _of(one, known) for pair, one in failed.items()}
 
 
-def _of(meeting: Meeting, known: FrozenSet[str]) -> FrozenSet[str]:
+def _of(meeting: Meeting, known: frozenset[str]) -> frozenset[str]:
     """Whose fault one failure is."""
     pair = frozenset(meeting.pair)
     guilty = known & pair

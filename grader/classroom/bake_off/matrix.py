@@ -8,7 +8,7 @@ import pathlib
 import re
 import textwrap
 from dataclasses import asdict, dataclass, field
-from typing import Dict, List, Mapping, Sequence
+from typing import Mapping, Sequence
 
 from basics import privacy
 from conclave.course.results import replace_file
@@ -33,11 +33,11 @@ class Matrix:
 
     lab: str
     about: str                  # "every pair meets in 20 seeds"
-    names: List[str]            # who takes part, the reference last
-    cells: List[str]            # a line of characters for each of them
-    blamed: List[List[List[str]]]  # for each cell, whose fault it is
-    left_out: Dict[str, str]    # who does not take part, and why
-    quarrels: List[Quarrel] = field(default_factory=list)
+    names: list[str]            # who takes part, the reference last
+    cells: list[str]            # a line of characters for each of them
+    blamed: list[list[list[str]]]  # for each cell, whose fault it is
+    left_out: dict[str, str]    # who does not take part, and why
+    quarrels: list[Quarrel] = field(default_factory=list)
 
 
 def made(lab: str, about: str, names: Sequence[str],
@@ -55,7 +55,7 @@ def made(lab: str, about: str, names: Sequence[str],
 
 # In a terminal
 
-def text(matrix: Matrix, width: int) -> List[str]:
+def text(matrix: Matrix, width: int) -> list[str]:
     """Names over the columns where there is room, else numbers."""
     names = [_short(one) for one in matrix.names]
     most = max(map(len, names))
@@ -80,7 +80,7 @@ def text(matrix: Matrix, width: int) -> List[str]:
 
 
 def _numbered(names: Sequence[str], cells: Sequence[str], most: int
-              ) -> List[str]:
+              ) -> list[str]:
     """A character for each cell; the columns' numbers read from the top."""
     digits = len(str(len(names)))
     numbers = [f"{number:>{digits}}" for number in range(1, len(names) + 1)]
@@ -110,7 +110,7 @@ def head(quarrel: Quarrel, count: int) -> str:
     return f"{quarrel.culprit}, with {with_whom}"
 
 
-def _told(one: Quarrel, count: int) -> List[str]:
+def _told(one: Quarrel, count: int) -> list[str]:
     lines = [head(one, count)]
     for name, said in (("rule", one.rule), ("expected", one.expected),
                        ("seen", one.observed), ("refused", one.refusal)):
@@ -173,7 +173,7 @@ def _table(matrix: Matrix) -> str:
             + "\n".join(rows) + "</tbody></table>")
 
 
-def _places(quarrels: Sequence[Quarrel]) -> Dict[str, int]:
+def _places(quarrels: Sequence[Quarrel]) -> dict[str, int]:
     """Culprit, or pair, -> the number of what explains it."""
     return {one.culprit or "+".join(one.pair): number
             for number, one in enumerate(quarrels)}

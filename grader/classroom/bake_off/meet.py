@@ -10,7 +10,7 @@ from __future__ import annotations
 import subprocess
 from collections import deque
 from dataclasses import dataclass, replace
-from typing import Deque, Iterable, Iterator, List, Set, Tuple
+from typing import Iterable, Iterator
 
 from conclave.common.failure import GraderError
 from conclave.course import raft_rules
@@ -21,7 +21,7 @@ from conclave.engine.trial import Trial
 
 from .authors import Author, Bench
 
-Pair = Tuple[str, str]
+Pair = tuple[str, str]
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ class Meeting:
 
     trial: Trial
     pair: Pair
-    failures: Tuple[Found, ...]
+    failures: tuple[Found, ...]
 
     @property
     def loops(self) -> bool:
@@ -43,7 +43,7 @@ class Meeting:
         return self.pair[failure.authors[failure.node - 1]
                          if failure.authors else 0]
 
-    def named(self) -> Set[str]:
+    def named(self) -> set[str]:
         """Whose nodes rules name in all failures; "" among them: some name
         nobody."""
         return {self.author(one) for one in self.failures}
@@ -61,9 +61,9 @@ def trial_of(bench: Bench, one: Author, other: Author, seed: int, seeds: int
         guests=() if one is other else (other.node,), guests_of=other.name)
 
 
-def meet(trials: Iterable[Tuple[Pair, Trial]], jobs: int) -> Iterator[Meeting]:
+def meet(trials: Iterable[tuple[Pair, Trial]], jobs: int) -> Iterator[Meeting]:
     """Runs them, so many at a time, and gives them back in their order."""
-    running: Deque[Tuple[Pair, Explorer, "subprocess.Popen[bytes]"]] = deque()
+    running: deque[tuple[Pair, Explorer, "subprocess.Popen[bytes]"]] = deque()
     try:
         for pair, trial in trials:
             if len(running) == jobs:
@@ -98,5 +98,5 @@ def _apart(pair: Pair, trial: Trial) -> Meeting:
     """The same with a process for each node. GraderError."""
     trial = replace(trial, processes=True)
     explorer = Explorer(trial)
-    found: List[Found] = explorer.end(explorer.begin())
+    found: list[Found] = explorer.end(explorer.begin())
     return Meeting(trial, pair, tuple(found))

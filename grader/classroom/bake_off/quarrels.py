@@ -4,7 +4,7 @@ its frames, and the words that show it again."""
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import List, Mapping, Sequence
+from typing import Mapping, Sequence
 
 from conclave.common.failure import GraderError
 from conclave.engine import explore, sim_replay
@@ -25,7 +25,7 @@ class Quarrel:
     """One author's mistake, or two authors who are both right."""
 
     culprit: str          # "": the protocol leaves it open
-    others: List[str]     # with whom
+    others: list[str]     # with whom
     pair: Pair            # that shows it
     seed: int             # in which
     failed: int           # of the pair's seeds
@@ -33,16 +33,16 @@ class Quarrel:
     rule: str = ""
     expected: str = ""
     observed: str = ""
-    frames: List[str] = field(default_factory=list)
+    frames: list[str] = field(default_factory=list)
     refusal: str = ""     # the first between the two, where it is open
     replay: str = ""
 
 
 def all_of(met: Mapping[Pair, Meeting], blame: Blame, names: Sequence[str],
-           command: str) -> List[Quarrel]:
+           command: str) -> list[Quarrel]:
     """One for each culprit, and one for each pair without. Those that concern
     most people come first."""
-    found: List[Quarrel] = []
+    found: list[Quarrel] = []
     for culprit in names:
         pairs = [pair for pair, who in blame.items() if culprit in who]
         if pairs:
@@ -65,7 +65,7 @@ def _telling(meetings: Sequence[Meeting], culprit: str) -> Meeting:
         culprit in one.named(), REFERENCE in one.pair, len(one.failures)))
 
 
-def _quarrel(culprit: str, others: List[str], meeting: Meeting, command: str
+def _quarrel(culprit: str, others: list[str], meeting: Meeting, command: str
              ) -> Quarrel:
     shown = max(meeting.failures, key=lambda one: (
         meeting.author(one) == culprit, bool(one.frames)))

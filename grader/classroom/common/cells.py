@@ -5,7 +5,6 @@ from __future__ import annotations
 import decimal
 import re
 import unicodedata
-from typing import Optional
 
 _NUMBER = re.compile(
     r"\+?(\d{1,20}([.,]\d{0,20})?|[.,]\d{1,20})(E[+-]?\d\d?)?",
@@ -21,14 +20,14 @@ def _bare(text: str) -> str:
     return (found[1] or found[2]).strip() if found else text
 
 
-def number(text: str) -> Optional[float]:
+def number(text: str) -> float | None:
     """17.5, 17,5 or 1.75E+01; None for anything else, such as -1."""
     text = _bare(text)
     return round(float(text.replace(",", ".")), 9) \
         if _NUMBER.fullmatch(text) else None
 
 
-def signed_number(text: str) -> Optional[float]:
+def signed_number(text: str) -> float | None:
     """The same, or a negative number with any of the usual minus signs."""
     found = re.fullmatch(r"[-−–] ?([^+]+)", _bare(text))
     value = number(found[1] if found else text)

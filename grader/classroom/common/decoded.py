@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pathlib
 import shlex
-from typing import Mapping, NamedTuple, Optional
+from typing import Mapping, NamedTuple
 
 from basics import text
 
@@ -29,7 +29,7 @@ def is_utf8(data: bytes) -> bool:
     return True
 
 
-def decode(data: bytes, path: pathlib.Path, encoding: Optional[str]) -> str:
+def decode(data: bytes, path: pathlib.Path, encoding: str | None) -> str:
     """Raises Trouble. `encoding` applies only if the file is not UTF-8, which
     it is after the usual remedy. It is None if no option can name it."""
     try:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import NamedTuple, Sequence
 
 from .notice import ABOUT, Names, Notice, identity_of, notice, students_of
 
@@ -11,7 +11,7 @@ LISTING = "listing"  # Its facts are a summary, its items and an ending.
 
 # For each kind of warning about one student: the cause and its remedy, and
 # what to list of each warning's facts. about() adds the student as the first.
-_SUMMARIES: Dict[str, Tuple[str, str]] = {
+_SUMMARIES: dict[str, tuple[str, str]] = {
     "refused": (
         "these uploads could not be graded, and get 0. To grade other files "
         "instead, use --one FILE --student NAME", "{0}: {1.summary}"),
@@ -203,7 +203,7 @@ class _Effect(NamedTuple):
     """A kind of warning that becomes a sentence of its cause's warning, if
     that lists all of its students."""
 
-    causes: Tuple[str, ...]
+    causes: tuple[str, ...]
     sentence: str  # It lists the students, or else the last fact.
 
 
@@ -226,7 +226,7 @@ class _Part(NamedTuple):
     item: str
 
 
-def _part(warning: Notice) -> Optional[_Part]:
+def _part(warning: Notice) -> _Part | None:
     kind, facts = warning.kind, warning.facts
     if warning.is_settled:
         return None
@@ -244,7 +244,7 @@ def _part(warning: Notice) -> Optional[_Part]:
                          for name, days in zip(facts[::2], facts[1::2]))))
 
 
-def _students(*warnings: Notice) -> Set[str]:
+def _students(*warnings: Notice) -> set[str]:
     return {name for warning in warnings
             for name in students_of(warning) or ()}
 
@@ -254,10 +254,10 @@ def _explains(cause: Notice, group: Sequence[Notice]) -> bool:
         cause.kind == "unread-times" or _students(*group) <= _students(cause))
 
 
-def by_cause(warnings: Sequence[Notice]) -> List[List[Notice]]:
+def by_cause(warnings: Sequence[Notice]) -> list[list[Notice]]:
     """In the order in which each cause first appears. A group's effects come
     after its cause."""
-    groups: Dict[object, List[Notice]] = {}
+    groups: dict[object, list[Notice]] = {}
     for at, warning in enumerate(warnings):
         part = _part(warning)
         groups.setdefault(part.cause if part else at, []).append(warning)

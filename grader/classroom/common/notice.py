@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import functools
 from dataclasses import dataclass, replace
-from typing import (Any, Callable, Dict, Iterable, List, NamedTuple, Optional,
-                    Sequence, Tuple)
+from typing import Any, Callable, Iterable, NamedTuple, Sequence
 
 ABOUT = "about"  # Its facts are a subject and another Notice.
 TEXT = ""        # Its code follows from its text.
@@ -37,13 +36,13 @@ class Notice:
 
     kind: str
     template: str
-    facts: Tuple[Any, ...]
+    facts: tuple[Any, ...]
     advice: str = ""  # A summary of several warnings has its own.
-    code_facts: Tuple[object, ...] = ()  # If any, the code follows from these.
-    students: Optional[Sequence[str]] = None  # if no fact names them
-    lines: Optional[Lines] = None     # if only a table names them
+    code_facts: tuple[object, ...] = ()  # If any, the code follows from these.
+    students: Sequence[str] | None = None  # if no fact names them
+    lines: Lines | None = None     # if only a table names them
     is_settled: bool = False          # It has its code, or needs none.
-    parts: Tuple[Notice, ...] = ()    # the warnings that it stands for
+    parts: tuple[Notice, ...] = ()    # the warnings that it stands for
 
     @functools.cached_property
     def _text(self) -> str:
@@ -68,7 +67,7 @@ class Notice:
         """With a code that depends on facts which the text does not show."""
         return replace(self, code_facts=facts)
 
-    def as_json(self) -> Dict[str, Any]:
+    def as_json(self) -> dict[str, Any]:
         """Only for facts that are JSON values."""
         return {"kind": self.kind, "template": self.template,
                 "facts": self.facts, "students": self.students}
@@ -91,8 +90,8 @@ class Reason:
 
 
 def notice(kind: str, template: str, *facts: object, advice: str = "",
-           students: Optional[Sequence[str]] = None,
-           lines: Optional[Lines] = None) -> Notice:
+           students: Sequence[str] | None = None,
+           lines: Lines | None = None) -> Notice:
     return Notice(kind, template, facts, advice, (), students, lines)
 
 
@@ -100,7 +99,7 @@ def from_text(text: object) -> Notice:
     return notice(TEXT, "{}", str(text))
 
 
-def about(subject: object, notices: Iterable[Notice]) -> List[Notice]:
+def about(subject: object, notices: Iterable[Notice]) -> list[Notice]:
     """Starts each warning with the student or the file that it concerns."""
     return [notice(ABOUT, "{}: {}", subject, inner) for inner in notices]
 
@@ -114,7 +113,7 @@ def identity_of(fact: object, text_of: Callable[[object], str] = str) -> str:
     return text_of(fact)
 
 
-def causes(warnings: Iterable[Notice]) -> List[Notice]:
+def causes(warnings: Iterable[Notice]) -> list[Notice]:
     """The single warnings behind those that a review has joined."""
     return [cause for warning in warnings
             for cause in causes(warning.parts) or [warning]]
@@ -125,7 +124,7 @@ def kind_of(warning: Notice) -> str:
     return kind_of(warning.facts[1]) if warning.kind == ABOUT else warning.kind
 
 
-def students_of(warning: Notice) -> Optional[List[str]]:
+def students_of(warning: Notice) -> list[str] | None:
     """None if the warning does not say whom it concerns."""
     if warning.students is not None:
         return list(warning.students)

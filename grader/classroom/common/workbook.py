@@ -11,7 +11,7 @@ import io
 import posixpath
 import re
 import zipfile
-from typing import Iterator, List, Tuple
+from typing import Iterator
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 
@@ -26,7 +26,7 @@ _EMPTY = (re.compile(rb"<c r=[^<>]*/>"),
           re.compile(rb"<row r=[^<>]*(?:/|></row)>"))
 _UNNUMBERED = re.compile(rb"<(?:c|row)(?:[>/]| (?!r=))")
 _ESCAPE = re.compile(r"_x([0-9A-Fa-f]{4})_")
-Rows = List[Tuple[int, List[str]]]  # each row that has text, with its number
+Rows = list[tuple[int, list[str]]]  # each row that has text, with its number
 _BUILT_IN = {**dict.fromkeys((14, 15, 16, 17), "d"), 22: "dh",
              **dict.fromkeys((18, 19, 20, 21), "h")}
 _LITERAL = re.compile(r'"[^"]*"|\[[^\]]*\]|\\.')
@@ -38,7 +38,7 @@ def too_large(name: str, limit: int, what: str) -> Trouble:
                    "new file")
 
 
-def read(data: bytes, name: str) -> Tuple[Rows, List[str]]:
+def read(data: bytes, name: str) -> tuple[Rows, list[str]]:
     """The first sheet's numbered rows, and all sheets' names. Trouble."""
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
@@ -103,7 +103,7 @@ class _Workbook:
                             f"XML tags and attributes in its part {name}")
         return ElementTree.fromstring(data)
 
-    def read(self) -> Tuple[Rows, List[str]]:
+    def read(self) -> tuple[Rows, list[str]]:
         sheets = [one for one in _all(self._book, "sheet")
                   if one.get("state", "visible") == "visible"]
         link = next(value for key, value in sheets[0].attrib.items()
@@ -125,8 +125,8 @@ class _Workbook:
                 rows.append((number, cells))
         return rows, [one.get("name", "") for one in sheets]
 
-    def _row(self, row: Element) -> List[str]:
-        cells: List[str] = []
+    def _row(self, row: Element) -> list[str]:
+        cells: list[str] = []
         column = 0
         for cell in row.iterfind("{*}c"):
             number = 0

@@ -9,7 +9,6 @@ Brightspace imports every grade item in a file, so ours has only one.
 from __future__ import annotations
 
 import re
-from typing import Optional
 
 from ..common import cells
 from ..common.trouble import Trouble
@@ -45,7 +44,7 @@ def fill(roster: Roster, told: Class, request: Request, posted: Posted
     return filled
 
 
-def find_column(roster: Roster, wanted: Optional[str]) -> int:
+def find_column(roster: Roster, wanted: str | None) -> int:
     """The column of a grade item's points. Raises Trouble."""
     items = {}
     for at, heading in enumerate(roster.headings()):
@@ -62,6 +61,6 @@ def find_column(roster: Roster, wanted: Optional[str]) -> int:
     return canvas._named_column(roster, wanted, items)
 
 
-def maximum(roster: Roster, target: int) -> Optional[float]:
+def maximum(roster: Roster, target: int) -> float | None:
     found = _MAXIMUM.search(roster.headings()[target])
     return cells.number(found[1]) if found else None

@@ -11,7 +11,7 @@ from __future__ import annotations
 import hashlib
 import pathlib
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
+from typing import Any, Sequence
 
 from basics import on_disk
 
@@ -38,10 +38,10 @@ class Filled:
 
     data: bytes = b""
     count: int = 0  # of the cells that changed
-    warnings: List[Notice] = field(default_factory=list)
-    notes: List[str] = field(default_factory=list)
-    ours: List[Tuple[Person, Graded, Mark]] = field(default_factory=list)
-    cells: Dict[str, str] = field(default_factory=dict)  # by student
+    warnings: list[Notice] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    ours: list[tuple[Person, Graded, Mark]] = field(default_factory=list)
+    cells: dict[str, str] = field(default_factory=dict)  # by student
     posting: Posting = Posting("", None, None)
 
 
@@ -50,21 +50,21 @@ class Posted:
 
     def __init__(self, results: pathlib.Path):
         self._results = results
-        self._data: Dict[str, Any] = \
+        self._data: dict[str, Any] = \
             store.read_json(results / store.POSTED) or {}
 
     def path(self, platform: str) -> pathlib.Path:
         return self._results / f"{platform}.csv"
 
-    def values(self, column: str) -> Dict[str, List[str]]:
+    def values(self, column: str) -> dict[str, list[str]]:
         """Person's number -> our values that the platform may hold now."""
-        found: Dict[str, List[str]] = \
+        found: dict[str, list[str]] = \
             self._data.setdefault("values", {}).setdefault(column, {})
         return found
 
-    def old_grade(self, student: str) -> Optional[float]:
+    def old_grade(self, student: str) -> float | None:
         """Usable once: after that, values() knows better."""
-        found: Optional[float] = \
+        found: float | None = \
             self._data.get("old_grades", {}).pop(student, None)
         return found
 
@@ -75,9 +75,9 @@ class Posted:
         store.write_json(self._results / store.POSTED, self._data)
         store.write_bytes(self.path(platform), data)
 
-    def remove_stale(self, told: Optional[Class],
-                     spared: Sequence[Optional[pathlib.Path]] = ()
-                     ) -> List[str]:
+    def remove_stale(self, told: Class | None,
+                     spared: Sequence[pathlib.Path | None] = ()
+                     ) -> list[str]:
         """Deletes the files that were made from other grades than told's,
         except inputs of this command. Returns their platforms."""
         inputs = [path.resolve() for path in spared if path]
@@ -97,7 +97,7 @@ class Posted:
             and told.doubted.issubset(left_out)
 
 
-def _dropped(told: Class) -> List[str]:
+def _dropped(told: Class) -> list[str]:
     return sorted(one.student for one in told.dropped)
 
 
@@ -110,7 +110,7 @@ def _digest(told: Class) -> str:
     ]).encode()).hexdigest()
 
 
-def fill(roster: Roster, column: int, most: Optional[float], told: Class,
+def fill(roster: Roster, column: int, most: float | None, told: Class,
          request: Request, posted: Posted) -> Filled:
     """Sets the cells of one column. most is the platform's maximum."""
     sheet, platform = roster.sheet, roster.kind.title()
@@ -189,13 +189,13 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
     return filled
 
 
-def _empty_sections(roster: Roster, absent: Sequence[Person]) -> List[Notice]:
+def _empty_sections(roster: Roster, absent: Sequence[Person]) -> list[Notice]:
     """Canvas can limit a download to the section that is selected."""
     if roster.kind != CANVAS:
         return []
     column = roster.headings().index("Section")
     missing = {one.number for one in absent}
-    sections: Dict[str, List[bool]] = {}
+    sections: dict[str, list[bool]] = {}
     for person in filter(enrollment.is_student, roster.people):
         sections.setdefault(person.row.value(column),
                             []).append(person.number in missing)
@@ -207,7 +207,7 @@ def _empty_sections(roster: Roster, absent: Sequence[Person]) -> List[Notice]:
         for name, some in sections.items() if len(some) > 1 and all(some)]
 
 
-def _before_deadline(told: Class) -> List[Notice]:
+def _before_deadline(told: Class) -> list[Notice]:
     late = told.policy.late
     return [
         notice(
@@ -217,8 +217,8 @@ def _before_deadline(told: Class) -> List[Notice]:
     ] if late and deadlines.now() < late.due else []
 
 
-def entered_by_hand(roster: Roster, column: int, most: Optional[float],
-                    told: Class, posted: Posted) -> List[Notice]:
+def entered_by_hand(roster: Roster, column: int, most: float | None,
+                    told: Class, posted: Posted) -> list[Notice]:
     """A warning for each cell of an export that contradicts a grade."""
     cells = _Cells(column, posted.values(
         f"{roster.kind}: {roster.headings()[column]}"), Filled())
@@ -237,7 +237,7 @@ def entered_by_hand(roster: Roster, column: int, most: Optional[float],
     return found
 
 
-def _check_maximum(filled: Filled, platform: str, most: Optional[float],
+def _check_maximum(filled: Filled, platform: str, most: float | None,
                    told: Class, scale: bool) -> None:
     worth = max((mark.max_score for mark in told.marks), default=0.0)
     if scale and not most:
@@ -272,13 +272,13 @@ def _check_maximum(filled: Filled, platform: str, most: Optional[float],
 class _Cells:
     """One column of a gradebook."""
 
-    def __init__(self, column: int, values: Dict[str, List[str]],
+    def __init__(self, column: int, values: dict[str, list[str]],
                  filled: Filled):
         self.column = column
         self._values = values
         self._filled = filled
-        self.kept: List[str] = []
-        self.updated: List[str] = []
+        self.kept: list[str] = []
+        self.updated: list[str] = []
 
     def is_ours(self, person: Person) -> bool:
         """Whether the cell is empty or holds a value that we wrote."""
@@ -308,7 +308,7 @@ class _Cells:
         return True
 
 
-def _number(text: str) -> Union[float, str]:
+def _number(text: str) -> float | str:
     """7, 7.00 and 7,0 are one grade; EX is no number."""
     try:
         return float(text.replace(",", "."))
@@ -317,7 +317,7 @@ def _number(text: str) -> Union[float, str]:
 
 
 def _fill_absent(cells: _Cells, absent: Sequence[Person],
-                 missing: Optional[str], filled: Filled) -> None:
+                 missing: str | None, filled: Filled) -> None:
     for person in absent:
         if missing is not None and cells.is_ours(person):
             cells.set(person, missing)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pathlib
 from dataclasses import replace
-from typing import Dict, Mapping, Sequence
+from typing import Mapping, Sequence
 
 from basics import on_disk
 
@@ -51,7 +51,7 @@ def _version(entry: Entry, key: str) -> str:
 
 
 def _attempts(results: pathlib.Path, entry: Entry, upload: str,
-              records: Sequence[history.Record]) -> Dict[str, Entry]:
+              records: Sequence[history.Record]) -> dict[str, Entry]:
     """By the keys of known_attempts.py. A clone's commits are no uploads."""
     is_clone = any(said.clone for said in entry.people)
     found = {} if is_clone else {upload: entry}
@@ -66,7 +66,7 @@ def _attempts(results: pathlib.Path, entry: Entry, upload: str,
     return found
 
 
-def earlier_contents(entry: Entry, wanted: Wanted) -> Dict[str, str]:
+def earlier_contents(entry: Entry, wanted: Wanted) -> dict[str, str]:
     """The digests of the earlier attempts in the download, by their times,
     or else by their ids."""
     earlier = [attempt for at, attempt in enumerate(entry.offered)

@@ -8,7 +8,7 @@ refused then is refused here, with the same sentence.
 
 from __future__ import annotations
 
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 from ..intake import download
 from ..intake.entries import Entry
@@ -16,10 +16,10 @@ from ..intake.written_work import Wanted, Work, taken
 
 
 def look(found: Sequence[Entry], wanted: Wanted
-         ) -> Tuple[List[str], List[str]]:
+         ) -> tuple[list[str], list[str]]:
     """Lines for the terminal, and who cannot be graded."""
-    lines: List[str] = []
-    refused: List[str] = []
+    lines: list[str] = []
+    refused: list[str] = []
     for entry in found:
         problem: object = download.damage(entry)
         if not problem:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import codecs
 import pathlib
 import re
-from typing import Dict, List, Sequence, Tuple
+from typing import Sequence
 
 from basics import on_disk
 from basics.lab_names import name_of
@@ -33,7 +33,7 @@ def _lines(content: bytes) -> "set[str]":
 
 
 def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
-         kit: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
+         kit: pathlib.Path) -> tuple[dict[str, bytes], list[str]]:
     """The answers to the labs that are graded, by lab directory, and notes.
     Call this before content.gather(), which moves directories."""
     paths = [path for path in on_disk.files_below(folder)
@@ -42,7 +42,7 @@ def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
         return {}, []
     names = Kit(kit, stages)
     asked = [one for one in stages if name_of(one) in labs]
-    versions: Dict[str, List[pathlib.Path]] = {}
+    versions: dict[str, list[pathlib.Path]] = {}
     notes = []
     for path in paths:
         parts = path.relative_to(folder).parts[-2::-1]

@@ -14,7 +14,7 @@ import functools
 import os
 import pathlib
 import re
-from typing import NamedTuple, Optional, Tuple
+from typing import NamedTuple
 
 from basics import on_disk
 from conclave.common import times
@@ -31,7 +31,7 @@ _NAME = re.compile(
 class Reading(NamedTuple):
     user: str
     name: str
-    others: Tuple[str, ...]  # the fields before the name
+    others: tuple[str, ...]  # the fields before the name
     when: str                # ISO; "" if it cannot be read
     file: str
     problem: str             # why it cannot be read
@@ -43,7 +43,7 @@ def user_of(name: str) -> str:
     return match["user"] if match else ""
 
 
-def read(path: pathlib.Path) -> Optional[Reading]:
+def read(path: pathlib.Path) -> Reading | None:
     match = _NAME.fullmatch(path.name)
     if match is None:
         return None

@@ -17,7 +17,7 @@ import os
 import pathlib
 import re
 import statistics
-from typing import Container, List, NamedTuple, Optional
+from typing import Container, NamedTuple
 
 from basics import on_disk
 
@@ -37,10 +37,10 @@ class Reading(NamedTuple):
     file: str
 
 
-def readings(file_name: str) -> List[Reading]:
+def readings(file_name: str) -> list[Reading]:
     """From the shortest NAME to the longest. Canvas removes numbers between
     underscores from NAME, so the ids are in the first run of numbers."""
-    found: List[Reading] = []
+    found: list[Reading] = []
     starts = [0, *(match.end() for match in re.finditer("_", file_name))]
     for start in starts:
         match = _IDS.fullmatch(file_name, start)
@@ -57,7 +57,7 @@ def readings(file_name: str) -> List[Reading]:
     return found
 
 
-def read(path: pathlib.Path, users: Container[str] = ()) -> Optional[Reading]:
+def read(path: pathlib.Path, users: Container[str] = ()) -> Reading | None:
     """The likeliest reading. `users` are ids that are known to exist."""
     found = readings(path.name)
     found = [each for each in found if each.user in users] or found

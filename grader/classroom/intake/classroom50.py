@@ -16,7 +16,7 @@ import datetime
 import functools
 import pathlib
 import re
-from typing import Any, Dict, List, NamedTuple, Sequence
+from typing import Any, NamedTuple, Sequence
 
 from basics import on_disk
 from conclave.common import times
@@ -49,14 +49,14 @@ class Push(NamedTuple):
 class Student(NamedTuple):
     name: str
     email: str
-    pushes: List[Push]  # newest first
+    pushes: list[Push]  # newest first
 
 
 @functools.lru_cache(maxsize=None)
-def students(folder: pathlib.Path) -> Dict[str, Student]:
+def students(folder: pathlib.Path) -> dict[str, Student]:
     """By login; empty if this is no download from Classroom 50. Trouble."""
     path = folder / SCORES
-    found: Dict[str, Student] = {}
+    found: dict[str, Student] = {}
     has_rows = on_disk.is_file(path) and path.stat().st_size
     for row in Sheet(path).records() if has_rows else ():
         if not {"username", "datetime", "submission_tag"} <= set(row):
@@ -105,9 +105,9 @@ def group_name(clone: pathlib.Path) -> str:
         listed or on_disk.exists(clone / _MARKER)) else ""
 
 
-def members(clone: pathlib.Path) -> List[str]:
+def members(clone: pathlib.Path) -> list[str]:
     """The logins of a group, or none if scores.csv does not identify them."""
-    groups: Dict[Push, List[str]] = {}
+    groups: dict[Push, list[str]] = {}
     for login, student in students(clone.parent).items():
         if student.pushes:
             groups.setdefault(student.pushes[0], []).append(login)
@@ -123,7 +123,7 @@ def members(clone: pathlib.Path) -> List[str]:
     return sorted(groups[found[0]]) if len(found) == 1 else []
 
 
-def partners(clone: pathlib.Path, login: str) -> List[str]:
+def partners(clone: pathlib.Path, login: str) -> list[str]:
     """The other members of a legacy group, whose clone is its founder's."""
     listed = students(clone.parent)
     last = listed[login].pushes[:1]
@@ -134,7 +134,7 @@ def partners(clone: pathlib.Path, login: str) -> List[str]:
             clone.with_name(clone.name[:-len(login)] + who))]
 
 
-def facts(clone: pathlib.Path, pushes: Sequence[Push]) -> Dict[str, Any]:
+def facts(clone: pathlib.Path, pushes: Sequence[Push]) -> dict[str, Any]:
     """What marks/clone_checks.py needs to know, besides the attempts."""
     last = max((one.when for one in pushes), default="")
     known = {one.tag for one in pushes}

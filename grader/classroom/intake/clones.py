@@ -12,7 +12,7 @@ import os
 import pathlib
 import re
 import subprocess
-from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Iterator, NamedTuple, Sequence
 
 from basics import denied, on_disk
 
@@ -87,7 +87,7 @@ def _ask(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
     return text.encode("latin-1")
 
 
-def commits(clone: pathlib.Path) -> Tuple[Attempt, ...]:
+def commits(clone: pathlib.Path) -> tuple[Attempt, ...]:
     """The history of the checked-out branch, newest first."""
     objects = clone / ".git/objects"
     is_empty = on_disk.is_dir(clone / ".git") and not (
@@ -110,10 +110,10 @@ def _iso(seconds: str) -> str:
 
 
 def changes(clone: pathlib.Path, submitted: Sequence[str] = ()
-            ) -> Dict[str, List[str]]:
+            ) -> dict[str, list[str]]:
     """The dates of the commits that change code, by branch. Other branches
     list only what the checked-out branch and the submitted commits lack."""
-    def dates(*revisions: str) -> Dict[str, str]:
+    def dates(*revisions: str) -> dict[str, str]:
         listed = _ask(clone, "rev-list", "--timestamp", "--full-history",
                       f"--max-count={MAX_COMMITS}", *revisions, "--", *_CODE)
         return {commit: _iso(seconds) for seconds, commit
@@ -138,14 +138,14 @@ def changes(clone: pathlib.Path, submitted: Sequence[str] = ()
     return {name: list(some.values()) for name, some in found.items() if some}
 
 
-def _refs(clone: pathlib.Path, *args: str) -> List[str]:
+def _refs(clone: pathlib.Path, *args: str) -> list[str]:
     """Raises Broken."""
     return os.fsdecode(
         _ask(clone, "for-each-ref", "--format=%(refname)",
              *args)).split("\n")[:-1]
 
 
-def submit_tags(clone: pathlib.Path) -> List[str]:
+def submit_tags(clone: pathlib.Path) -> list[str]:
     """The names of Classroom 50's tags."""
     try:
         return [ascii(ref)[1:-1].removeprefix("refs/tags/")
@@ -154,8 +154,8 @@ def submit_tags(clone: pathlib.Path) -> List[str]:
         return []
 
 
-def tagged(clone: pathlib.Path, tags: Sequence[Tuple[str, str]]
-           ) -> Tuple[Attempt, ...]:
+def tagged(clone: pathlib.Path, tags: Sequence[tuple[str, str]]
+           ) -> tuple[Attempt, ...]:
     """The attempts for pairs of a time and a tag. A student can move a tag, so
     a commit id in the tag's name comes first."""
     names = []
@@ -186,7 +186,7 @@ def files(clone: pathlib.Path, commit: str) -> Iterator[File]:
             raise Broken(f"{clone.name} lacks some objects", "clone it again")
 
 
-def contents(clone: pathlib.Path, wanted: List[File]) -> Iterator[bytes]:
+def contents(clone: pathlib.Path, wanted: list[File]) -> Iterator[bytes]:
     """Raises Broken."""
     data = _git(clone, "cat-file", "--batch",
                 lines=[one.blob for one in wanted])

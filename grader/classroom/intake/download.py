@@ -14,7 +14,7 @@ import pathlib
 import shutil
 import time
 import zipfile
-from typing import Callable, Container, Dict, List, Optional, Tuple
+from typing import Callable, Container
 
 from basics import denied, on_disk, privacy
 
@@ -31,7 +31,7 @@ _DAMAGED = ".damaged.json"  # in the extracted directory: member -> error
 
 
 def find(path: pathlib.Path, into: pathlib.Path, known_ids: Container[str] = ()
-         ) -> Tuple[List[entries.Entry], List[Notice]]:
+         ) -> tuple[list[entries.Entry], list[Notice]]:
     """Who has submitted, and what was ignored. Trouble if no one has."""
     found, ignored = entries.find(opened(path, into), known_ids)
     if not found:
@@ -40,7 +40,7 @@ def find(path: pathlib.Path, into: pathlib.Path, known_ids: Container[str] = ()
     return found, ignored
 
 
-def check_outside(out: Optional[pathlib.Path], path: Optional[pathlib.Path]
+def check_outside(out: pathlib.Path | None, path: pathlib.Path | None
                   ) -> None:
     if out and path and out.resolve().is_relative_to(path.resolve()):
         raise Trouble(f"{out} is inside the submissions directory; choose "
@@ -70,7 +70,7 @@ def _flattened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
     if not any(by_address(inner) and on_disk.is_dir(inner)
                for inner in path.glob("*@*")):
         return path
-    names: List[str] = []
+    names: list[str] = []
     digest = hashlib.sha256()
     for file in sorted(path.rglob("*")):
         if on_disk.is_file(file) and not file.is_symlink():
@@ -149,7 +149,7 @@ def _extracted(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
 
 
 def _extract(archive: zipfile.ZipFile, top: pathlib.Path) -> None:
-    damaged: Dict[str, str] = {}
+    damaged: dict[str, str] = {}
     members = [(member, _safe_name(member)) for member in archive.infolist()
                if not entries.is_stream(member.filename)]
     flat = _flat_names([name for member, name in members

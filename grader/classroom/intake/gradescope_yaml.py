@@ -20,7 +20,7 @@ from __future__ import annotations
 import datetime
 import pathlib
 from dataclasses import dataclass
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any, Iterator
 
 from basics import text
 from conclave.common import times
@@ -37,11 +37,11 @@ NEEDS_PYYAML = ("needs the Python package PyYAML; install python3-yaml, or "
 class Submission:
     name: str  # "" for an entry of a history that has no id
     when: str  # ISO
-    submitters: List[Dict[str, str]]
-    history: Optional[List[Submission]] = None  # None if the export has none
+    submitters: list[dict[str, str]]
+    history: list[Submission] | None = None  # None if the export has none
 
 
-def read(path: pathlib.Path) -> List[Submission]:
+def read(path: pathlib.Path) -> list[Submission]:
     """The submissions that have submitters. Raises Trouble."""
     try:
         import yaml  # type: ignore[import]
@@ -69,7 +69,7 @@ def read(path: pathlib.Path) -> List[Submission]:
                       "export the submissions again") from None
 
 
-def _value(event: Any, events: Iterator[Any], anchors: Dict[str, Any]) -> Any:
+def _value(event: Any, events: Iterator[Any], anchors: dict[str, Any]) -> Any:
     """The text, list or mapping that starts with `event`, without results."""
     kind = type(event).__name__
     if kind == "AliasEvent":
@@ -89,12 +89,12 @@ def _value(event: Any, events: Iterator[Any], anchors: Dict[str, Any]) -> Any:
     return value
 
 
-def _members(events: Iterator[Any], anchors: Dict[str, Any]) -> Iterator[Any]:
+def _members(events: Iterator[Any], anchors: dict[str, Any]) -> Iterator[Any]:
     while (value := _value(next(events), events, anchors)) is not None:
         yield value
 
 
-def _submission(name: str, fields: Dict[str, Any]) -> Submission:
+def _submission(name: str, fields: dict[str, Any]) -> Submission:
     found = Submission(name, _time(fields), _people(fields))
     if "history" in fields:
         found.history = []
@@ -108,13 +108,13 @@ def _submission(name: str, fields: Dict[str, Any]) -> Submission:
     return found
 
 
-def _people(fields: Dict[str, Any]) -> List[Dict[str, str]]:
+def _people(fields: dict[str, Any]) -> list[dict[str, str]]:
     return [{key: person.get(key, "").strip()
              for key in ("name", "sid", "email")}
             for person in fields.get("submitters", ())]
 
 
-def _time(fields: Dict[str, Any]) -> str:
+def _time(fields: dict[str, Any]) -> str:
     """Converts "2026-10-01 21:59:12.123456789 Z". Raises BadTime."""
     written = fields.get("created_at", "").strip()
     return written and times.earliest(times.read(written),

@@ -11,7 +11,7 @@ asked.
 from __future__ import annotations
 
 import pathlib
-from typing import Dict, List, Sequence
+from typing import Sequence
 
 from conclave.submissions.stage_files import newest_first
 
@@ -21,15 +21,15 @@ from .unpack import Refused
 
 
 def choose(stage: str, pieces: Sequence[Piece], kits: Kit,
-           folder: pathlib.Path) -> List[Piece]:
+           folder: pathlib.Path) -> list[Piece]:
     """One version of each file of a stage. Refused if that cannot be told."""
-    versions: Dict[str, List[Piece]] = {}
+    versions: dict[str, list[Piece]] = {}
     for piece in pieces:
         versions.setdefault(piece.name, []).append(piece)
     left = [_best(stage, found, kits, folder)
             for _, found in sorted(versions.items())]
     # Equal copies are taken from where most of the work is.
-    order: Dict[pathlib.Path, List[int]] = {}
+    order: dict[pathlib.Path, list[int]] = {}
     for same in left:
         for one in same:
             count = order.setdefault(one.folder, [0, 0])
@@ -42,14 +42,14 @@ def choose(stage: str, pieces: Sequence[Piece], kits: Kit,
 
 
 def _best(stage: str, found: Sequence[Piece], kits: Kit, folder: pathlib.Path
-          ) -> List[Piece]:
+          ) -> list[Piece]:
     """Of one file's versions those that count; they are the same."""
     for is_better in (lambda one: one.code != "",
                       lambda one: one.code not in kits.given,
                       lambda one: not one.is_spare):
         found = [one for one in found if is_better(one)] or found
     # Beside each other, "rpc.c" counts before "rpc (1).c", and that is told.
-    first: Dict[pathlib.Path, Piece] = {}
+    first: dict[pathlib.Path, Piece] = {}
     for one in sorted(found, key=lambda one: newest_first(one.path.name)):
         first.setdefault(one.folder, one)
     left = sorted(first.values(), key=lambda one: one.path)
@@ -63,7 +63,7 @@ def _best(stage: str, found: Sequence[Piece], kits: Kit, folder: pathlib.Path
     return left
 
 
-def _without_doubles(chosen: Sequence[Piece], kits: Kit) -> List[Piece]:
+def _without_doubles(chosen: Sequence[Piece], kits: Kit) -> list[Piece]:
     """Without skeletons from elsewhere whose functions somebody has written in
     another file."""
     worked = [one for one in chosen if one.code not in kits.given]

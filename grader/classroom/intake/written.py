@@ -10,7 +10,7 @@ import os
 import pathlib
 import shutil
 import tempfile
-from typing import Dict, List, Sequence
+from typing import Sequence
 
 from basics.lab_names import name_of
 from conclave.submissions import hunts
@@ -28,7 +28,7 @@ def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
         return content.gather(folder, stages, labs, kit)
     parts = [path.stem for path in (kit / "labs" / hunts.FOLDER).glob("*.py")
              if path.stem != "parts"]
-    found: Dict[str, bytes] = next((files for files in (
+    found: dict[str, bytes] = next((files for files in (
         hunts.take(path, parts) for path in _folders(folder)) if files), {})
     rest = [one for one in labs if one != _LAB]
     if not found and not rest:
@@ -52,7 +52,7 @@ def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
     return gathered
 
 
-def _folders(folder: pathlib.Path) -> List[pathlib.Path]:
+def _folders(folder: pathlib.Path) -> list[pathlib.Path]:
     """All of them, the likeliest first."""
     found = [pathlib.Path(where) for where, _, _ in os.walk(folder)]
     return sorted(found, key=lambda path: (path.name != hunts.FOLDER,

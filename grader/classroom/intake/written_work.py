@@ -13,8 +13,7 @@ import hashlib
 import pathlib
 import tempfile
 from dataclasses import dataclass, field
-from typing import (Container, Dict, Iterator, List, Mapping, NamedTuple,
-                    Optional, Sequence)
+from typing import Container, Iterator, Mapping, NamedTuple, Sequence
 
 from basics import on_disk
 from basics.atomic import replace_files
@@ -48,13 +47,13 @@ class Wanted(NamedTuple):
 class Work:
     """What an upload has. Its written work is kept even if it is refused."""
 
-    files: Dict[str, bytes] = field(default_factory=dict)  # by the names above
-    unasked: List[str] = field(default_factory=list)  # They make nothing late.
-    findings: List[str] = field(default_factory=list)  # of unpacking
-    notes: List[str] = field(default_factory=list)
-    file_notes: List[Note] = field(default_factory=list)  # of both lists
-    refused: Optional[Refused] = None
-    top: Optional[pathlib.Path] = None  # has the labs, unless it is refused
+    files: dict[str, bytes] = field(default_factory=dict)  # by the names above
+    unasked: list[str] = field(default_factory=list)  # They make nothing late.
+    findings: list[str] = field(default_factory=list)  # of unpacking
+    notes: list[str] = field(default_factory=list)
+    file_notes: list[Note] = field(default_factory=list)  # of both lists
+    refused: Refused | None = None
+    top: pathlib.Path | None = None  # has the labs, unless it is refused
     stages: Sequence[str] = ()          # their directories
     has_code: bool = False              # other than starter code, to grade
 

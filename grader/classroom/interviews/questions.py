@@ -8,7 +8,7 @@ import pathlib
 import random
 import re
 from dataclasses import dataclass
-from typing import Any, Dict, List, Mapping, Sequence, Tuple
+from typing import Any, Mapping, Sequence
 
 from conclave.course.citations import with_names
 from conclave.common.failure import FAILED
@@ -37,12 +37,12 @@ class Key:
     """One paragraph of keys.txt."""
 
     rule: str
-    tests: Tuple[str, ...]
+    tests: tuple[str, ...]
     cue: str   # the operator and the removed code must match it
     near: str  # the function must match it
 
 
-def read_keys() -> List[Key]:
+def read_keys() -> list[Key]:
     keys = []
     for paragraph in KEYS_FILE.read_text().split("\n\n")[1:]:
         head, cue = paragraph.splitlines()
@@ -52,12 +52,12 @@ def read_keys() -> List[Key]:
     return keys
 
 
-def witnesses() -> List[Puzzle]:
+def witnesses() -> list[Puzzle]:
     return catalog.load(ROOT / "solution" / "quiz")
 
 
 def candidates(files: Mapping[str, str], given: str, rng: random.Random
-               ) -> List[Mutant]:
+               ) -> list[Mutant]:
     """The changes to lines that are not in `given`, the squeezed starter code,
     in a random order that favors lines about the protocol."""
     keys = {one: rng.expovariate(_WEIGHTS[one.operator] * (
@@ -83,9 +83,9 @@ class Question:
     function: str
     line: int
     new: str
-    code: List[Any]  # [number, code, line with comments]; number 0 is a gap
+    code: list[Any]  # [number, code, line with comments]; number 0 is a gap
     test: str
-    answer: Dict[str, List[str]]  # heading -> lines
+    answer: dict[str, list[str]]  # heading -> lines
     rule: str = ""
     end: int = 0    # the last changed line, if the change spans several
     task: str = ""  # of a witness: where to start, and which harm to cause
@@ -114,7 +114,7 @@ class Author:
                                                          mutant.line)
             for one in asked)
 
-    def keys_for(self, mutant: Mutant) -> List[Tuple[Key, str]]:
+    def keys_for(self, mutant: Mutant) -> list[tuple[Key, str]]:
         """The keys that can be about this change, each with a test."""
         lines = self._code[mutant.file][mutant.first - 1:mutant.last]
         change = f"{mutant.operator} {mutant.removed}"
@@ -135,7 +135,7 @@ class Author:
                 "test": [f"{failure.name}, which the unchanged code passes"]},
             key.rule, mutant.end)
 
-    def witnessed(self, mutant: Mutant, witness: Puzzle, events: List[str]
+    def witnessed(self, mutant: Mutant, witness: Puzzle, events: list[str]
                   ) -> Question:
         """`events` is what the witness did on the changed code."""
         return Question(
@@ -156,12 +156,12 @@ class Author:
         """Whether only comments and blank lines are between two lines."""
         return not any(self._code[file][min(numbers):max(numbers) - 1])
 
-    def _excerpt(self, mutant: Mutant) -> List[Any]:
+    def _excerpt(self, mutant: Mutant) -> list[Any]:
         """The function's head, and its lines around the change."""
         text = self.written[mutant.file]
         lines = zip(mutants.without_comments(text).split("\n"),
                     text.split("\n"))
-        code: List[Any] = [
+        code: list[Any] = [
             [number, *both] for number, both in enumerate(lines, 1)
             if mutant.first <= number <= mutant.last and both[1].strip()]
         at = [one[0] for one in code].index(mutant.line)

@@ -20,7 +20,7 @@ import random
 import shutil
 import signal
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, List, Optional, Sequence
+from typing import Any, Callable, Sequence
 
 from conclave.course.discover import Course
 from conclave.course.itinerary import Itinerary
@@ -61,8 +61,8 @@ FORK = multiprocessing.get_context("fork")
 class Found:
     """The state of the search in one lab."""
 
-    tests: Optional[List[str]] = None  # that the student's code passes
-    questions: List[Question] = field(default_factory=list)
+    tests: list[str] | None = None  # that the student's code passes
+    questions: list[Question] = field(default_factory=list)
     witnesses: int = 0  # that were tried
     position: int = 0  # in the list of candidates
     tried: int = 0
@@ -73,14 +73,14 @@ class Found:
 class Saved:
     """The state of the search in one submission."""
 
-    labs: Dict[str, Found]
+    labs: dict[str, Found]
     cpu_s: float = 0.0
     finished: bool = False
     stopped: str = ""  # why the search ended early; if not finished, an error
 
     @staticmethod
     def load(path: pathlib.Path, labs: Sequence[str]) -> "Saved":
-        data: Dict[str, Any] = store.read_json(path) or {
+        data: dict[str, Any] = store.read_json(path) or {
             "labs": {name: {} for name in labs}}
         saved = Saved(**data)
         for name, one in data["labs"].items():
@@ -166,7 +166,7 @@ class _Lab:
             one, guests=(), binary=shutil.copy2(one.binary, run / "own.so"))
             for one in self.build.trials[:1]]
         # Every rule gets its first try before any rule gets a second.
-        by_rule: Dict[str, List[mutants.Mutant]] = {}
+        by_rule: dict[str, list[mutants.Mutant]] = {}
         for mutant in candidates(self.files, given, random.Random(seed)):
             rules = [key.rule for key, test in self.author.keys_for(mutant)
                      if test in self.trials]
@@ -228,7 +228,7 @@ class _Lab:
         for name, source in self.sources.items():
             (self.folder / name).write_bytes(source)
 
-    def _build(self, name: str, text: str) -> Optional[pathlib.Path]:
+    def _build(self, name: str, text: str) -> pathlib.Path | None:
         """Replaces the trials' node, if the changed file compiles."""
         build, builder = self.build, self.build.builder
         self._restore()
@@ -246,7 +246,7 @@ class _Lab:
             builder.salvage = salvage
 
     def _witnessed(self, witness: Puzzle, asked: Sequence[Question]
-                   ) -> List[Question]:
+                   ) -> list[Question]:
         """The question for a witness, if the student's own lines have one."""
         changes = [one for one in self.code.candidates(witness)
                    if self._is_assigned(one)
@@ -261,7 +261,7 @@ class _Lab:
         return [self.author.witnessed(mutant, witness, events)]
 
     def _failures(self, mutant: mutants.Mutant, tests: Sequence[str]
-                  ) -> List[TestResult]:
+                  ) -> list[TestResult]:
         """The first of these tests that the changed code fails, if any."""
         if not self._build(mutant.file, mutant.apply(self.files[mutant.file])):
             return []
@@ -276,7 +276,7 @@ def _run(trial: Trial) -> TestResult:
     return result
 
 
-def _in_child(function: Callable[[], List[Any]], limit_s: float) -> List[Any]:
+def _in_child(function: Callable[[], list[Any]], limit_s: float) -> list[Any]:
     """The function's result, or [] if it needs too much CPU time."""
     ours, theirs = FORK.Pipe(duplex=False)
 

@@ -14,7 +14,7 @@ import itertools
 import pathlib
 import shutil
 import urllib.parse
-from typing import TYPE_CHECKING, Dict, List, Mapping, Sequence, Tuple
+from typing import TYPE_CHECKING, Mapping, Sequence
 
 from conclave.reports.explanation import printable
 
@@ -83,7 +83,7 @@ def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
     return len(rows)
 
 
-def outdated(results: pathlib.Path, rows: Sequence[Graded]) -> List[str]:
+def outdated(results: pathlib.Path, rows: Sequence[Graded]) -> list[str]:
     """A note if a sheet shows other code than the student's graded code."""
     made = store.read_json(results / store.INTERVIEWS / _MADE) or {}
     names = [label(one) for one in rows if one.grading.sha256
@@ -143,7 +143,7 @@ def _sheet(row: Graded, saved: Saved, kind: str) -> str:
     return "\n".join(parts) + "</article>\n"
 
 
-def _quiz_questions(saved: Saved) -> List[Tuple[str, Question]]:
+def _quiz_questions(saved: Saved) -> list[tuple[str, Question]]:
     """The questions with a witness come first, from each lab in turn."""
     return sorted((one for turn in itertools.zip_longest(*(
         [(lab, question) for question in found.questions]
@@ -213,7 +213,7 @@ def _code(question: Question, context: int, hidden: Sequence[Question] = ()
     return f"<pre>{''.join(lines)}</pre>"
 
 
-def _answer(answer: Dict[str, List[str]]) -> str:
+def _answer(answer: dict[str, list[str]]) -> str:
     rows = [f"<tr><th>{heading}</th><td"
             + (' class="answer">' if heading in (ANSWER, EVENTS) else ">")
             + "<br>".join(map(_e, lines)) + "</td></tr>"

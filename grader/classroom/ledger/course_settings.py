@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import os
 import pathlib
-from typing import Any, Dict, List, Sequence
+from typing import Any, Sequence
 
 from basics import denied, on_disk, privacy
 from conclave.course.course_file import BadCourse, CourseFile, read
@@ -21,10 +21,10 @@ from ..results.memo import digest
 
 # "keys": digests by name; "files": [owner, path] each; "is_disputed": a report
 # has warned of another file, and nobody has reviewed that warning.
-Record = Dict[str, Any]
+Record = dict[str, Any]
 
 
-def _digests(plan: CourseFile, labs: Sequence[str]) -> Dict[str, str]:
+def _digests(plan: CourseFile, labs: Sequence[str]) -> dict[str, str]:
     """The keys that these labs' grades may depend on, if they are set."""
     values = {name: getattr(plan, name) for name in ("zone", "kit", "roster")}
     for student, days in plan.extra_days.items():
@@ -63,7 +63,7 @@ class CourseSettings:
 
     def __init__(self, record: Record, plan: CourseFile, labs: Sequence[str]):
         self.record = self.reviewed = record
-        self.warnings: List[Notice] = []
+        self.warnings: list[Notice] = []
         if not (plan.path and labs):
             return
         user, path = denied.owner_of(plan.path), str(plan.path.resolve())

@@ -8,7 +8,7 @@ value to return: that is what an overwritten file or an old command looks like.
 from __future__ import annotations
 
 from collections import Counter
-from typing import Dict, Sequence, Set
+from typing import Sequence
 
 from ..results.records import Points
 from ..results.sources import LATE, MANUAL, OVERRIDES, ROSTER, Requests
@@ -17,7 +17,7 @@ from .rows import Row
 
 # The kinds of input file that can change a column. Only grading changes the
 # tests and the options.
-_KINDS: Dict[str, Set[str]] = {
+_KINDS: dict[str, set[str]] = {
     "points": {MANUAL}, "decisions": {OVERRIDES}, "partner": {OVERRIDES},
     "gradebook": {ROSTER}, "submitted": {ROSTER, LATE},
     "deadline": {ROSTER, LATE}, "lateness": {LATE}, "work": set(),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from typing import Iterator, Optional, Sequence
+from typing import Iterator, Sequence
 
 from conclave.course import schedule
 from conclave.course.course_file import CourseFile
@@ -67,7 +67,7 @@ def _other_class(accepted: Sequence[Row], entries: Sequence[Entry]
     """A few latecomers may have a download of their own."""
     directory = identity.Directory(list(map(rows.as_student, accepted)))
 
-    def student_of(entry: Entry) -> Optional[str]:
+    def student_of(entry: Entry) -> str | None:
         for name in filter(None, (entry.student, entry.id)):
             try:
                 return directory.find(name, "")

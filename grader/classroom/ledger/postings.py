@@ -6,7 +6,7 @@ platform's file made of it. So an accepted grade is always posted as one value.
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional
+from typing import Any, Mapping, NamedTuple
 
 from ..common import cells
 
@@ -14,17 +14,17 @@ from ..common import cells
 class Request(NamedTuple):
     """--column, --scale and --missing, or the course's keys."""
 
-    column: Optional[str] = None
+    column: str | None = None
     scale: bool = False
-    missing: Optional[str] = None
+    missing: str | None = None
 
 
 class Posting(NamedTuple):
     """How one gradebook file was filled."""
 
     column: str               # "" for Moodle, whose file has only one
-    maximum: Optional[float]  # None if no grade was scaled
-    missing: Optional[str]    # None if no student got it
+    maximum: float | None  # None if no grade was scaled
+    missing: str | None    # None if no student got it
 
 
 class Postings:
@@ -35,15 +35,15 @@ class Postings:
         self.platforms = {name: Posting(*values) for name, values
                           in data.get("platforms", {}).items()}
         # Posting.maximum of each platform's last file, accepted or not.
-        self.maxima: Dict[str, Optional[float]] = data.get("maxima") or {
+        self.maxima: dict[str, float | None] = data.get("maxima") or {
             name: posting.maximum for name, posting in self.platforms.items()}
 
-    def as_json(self) -> Dict[str, Any]:
+    def as_json(self) -> dict[str, Any]:
         return {"request": self.request, "platforms": self.platforms,
                 "maxima": self.maxima}
 
     def differences(self, platform: str, new: Posting, request: Request,
-                    is_strict: bool) -> List[str]:
+                    is_strict: bool) -> list[str]:
         """Why a posting needs --accept. Unless the course requires acceptance,
         cells that were never posted do not."""
         old = self.platforms.get(platform)

@@ -10,8 +10,7 @@ from __future__ import annotations
 import collections
 import datetime
 import pathlib
-from typing import (Any, Dict, Iterable, List, Mapping, Optional,
-                    Sequence, Tuple)
+from typing import Any, Iterable, Mapping, Sequence
 
 from conclave.common import times
 
@@ -24,7 +23,7 @@ from ..results.records import SEPARATOR, Item, Person, Points
 from ..results.store import Graded
 from ..roster import across_labs, identity
 
-Row = Dict[str, Any]
+Row = dict[str, Any]
 # A difference in one of these columns is a change, even with an equal grade.
 FACTS = ("work", "partner", "tests", "points", "lateness", "decisions",
          "gradebook")
@@ -34,17 +33,17 @@ COLUMNS = ("student", "name", "ids", "grade", *FACTS, *CONTEXT, "posted")
 PENDING, EXCUSED, DROPPED, REMOVED = "pending", "excused", "dropped", "removed"
 
 
-def stored(row: Row) -> Dict[str, str]:
+def stored(row: Row) -> dict[str, str]:
     return {name: SEPARATOR.join(map(str, value)) if isinstance(value, list)
             else str(value) for name, value in row.items()}
 
 
-def points(row: Row) -> Optional[Points]:
+def points(row: Row) -> Points | None:
     """None if the grade has no points, as for a pending student."""
     return row["grade"] if isinstance(row["grade"], Points) else None
 
 
-def moment(row: Row, name: str) -> Optional[datetime.datetime]:
+def moment(row: Row, name: str) -> datetime.datetime | None:
     """A time without a zone is in the zone of the row's deadline."""
     try:
         due = times.latest(times.read(row.get("deadline", "")),
@@ -67,9 +66,9 @@ def cell(text: object) -> str:
     return " ".join(stored.split()).lstrip("' ")
 
 
-def of_class(grades: Class) -> List[Row]:
+def of_class(grades: Class) -> list[Row]:
     """The rows of all students, including those who dropped the course."""
-    decisions: Dict[str, List[Override]] = {}
+    decisions: dict[str, list[Override]] = {}
     for over in grades.policy.overrides:
         decisions.setdefault(over.student, []).append(over)
     late = grades.policy.late
@@ -103,7 +102,7 @@ def of_class(grades: Class) -> List[Row]:
     return sorted(found, key=lambda row: row["student"])
 
 
-def of_last_report(results: pathlib.Path) -> List[Row]:
+def of_last_report(results: pathlib.Path) -> list[Row]:
     """For a directory without a ledger."""
     found = []
     for path in store.of_students(results, store.GRADE):
@@ -133,12 +132,12 @@ def _row(one: Graded, grade: Mapping[str, Any], **columns: object) -> Row:
             else cell(value) for name, value in row.items()}
 
 
-def _entries(pairs: Iterable[Tuple[str, str]]) -> List[Item]:
+def _entries(pairs: Iterable[tuple[str, str]]) -> list[Item]:
     return sorted((Item(*(cell(text).replace("|", "/") for text in pair))
                    for pair in pairs), key=str)
 
 
-def _decision(over: Override) -> Tuple[str, str]:
+def _decision(over: Override) -> tuple[str, str]:
     score = over.score
     if over.what == SAFETY:
         return f"{over.name} {SAFETY}", f"{WAIVED} ({over.reason})"
@@ -158,7 +157,7 @@ def _decision(over: Override) -> Tuple[str, str]:
     return over.name or "total", f"{value} ({over.reason})"
 
 
-def differing(before: Row, after: Row, columns: Sequence[str]) -> List[str]:
+def differing(before: Row, after: Row, columns: Sequence[str]) -> list[str]:
     """Those of the columns that both rows have, with different values."""
     return [name for name in columns if name in before and name in after
             and value(before, name) != value(after, name)]
@@ -175,7 +174,7 @@ def is_recalculated(before: Row, after: Row) -> bool:
         "decisions" in before and not differing(before, after, FACTS)
 
 
-def causes(before: Row, after: Row) -> List[str]:
+def causes(before: Row, after: Row) -> list[str]:
     """The columns that explain a change."""
     found = differing(before, after, FACTS)
     if "tests" in found and before["tests"] and after["tests"]:
@@ -208,7 +207,7 @@ def as_student(row: Row) -> Graded:
                   Person(row["name"], ids=row["ids"]))
 
 
-def pair(rows: Sequence[Row], earlier: Sequence[Row]) -> Dict[str, str]:
+def pair(rows: Sequence[Row], earlier: Sequence[Row]) -> dict[str, str]:
     """The directory name that each student had in the earlier rows. It changes
     when a student's work arrives by another route."""
     same = {name: name for name in {row["student"] for row in rows}

@@ -7,7 +7,7 @@ an earlier download, or if the last one may hide the attempt that counts.
 
 from __future__ import annotations
 
-from typing import Callable, Iterator, List, Optional, Sequence
+from typing import Callable, Iterator, Sequence
 
 from conclave.common import times
 
@@ -107,7 +107,7 @@ def about_deadlines(shut_out: Sequence[Graded]) -> Iterator[Notice]:
 
 
 def about_rivals(choice: Choice, row_of: Callable[[str], Graded],
-                 result_of: Callable[[Attempt], Optional[Graded]]
+                 result_of: Callable[[Attempt], Graded | None]
                  ) -> Iterator[Notice]:
     """About the partners' uploads that do not count."""
     winner = named(row_of(choice.winner.uploader))
@@ -117,7 +117,7 @@ def about_rivals(choice: Choice, row_of: Callable[[str], Graded],
             continue
         template = ("{0} also submitted, but the upload of {1} counts for the "
                     f"team, because {why.value.format(name='{1}')}")
-        facts: List[object] = [named(row_of(rival.uploader)), winner]
+        facts: list[object] = [named(row_of(rival.uploader)), winner]
         advice = ""
         if not why.is_certain:
             template += ". It has {2}, and the other has {3}"
@@ -135,7 +135,7 @@ def team_reason(choice: Choice, name: str) -> str:
     return weakest.value.format(name=name)
 
 
-def _points(result: Optional[Graded]) -> str:
+def _points(result: Graded | None) -> str:
     if result is None or result.standing.pending:
         return "no result yet"
     return f"{result.score:g} points"

@@ -6,7 +6,7 @@ The facts are in Upload.clone (intake/platforms.py).
 from __future__ import annotations
 
 import datetime
-from typing import Any, Iterator, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Iterator, Mapping, Sequence
 
 from conclave.common import times
 
@@ -21,7 +21,7 @@ _moment = datetime.datetime.fromisoformat
 
 
 def check(team: Sequence[Graded],
-          late: Optional[Late]) -> Tuple[List[Notice], List[str]]:
+          late: Late | None) -> tuple[list[Notice], list[str]]:
     """Warnings, and remarks that affect no grade. The submitter is first."""
     one = team[0]
     facts = one.upload.clone
@@ -48,7 +48,7 @@ def check(team: Sequence[Graded],
 
 def _left_out(
         team: Sequence[Graded], changes: Mapping[str, Sequence[str]],
-        late: Optional[Late]) -> Iterator[Tuple[str, datetime.datetime, bool]]:
+        late: Late | None) -> Iterator[tuple[str, datetime.datetime, bool]]:
     """Each branch with newer code, its date, and whether that is in time."""
     one = team[0]
     is_tagged = one.upload.attempt and one.upload.attempt.kind == TAG
@@ -72,7 +72,7 @@ def _left_out(
 
 
 def _about_classroom50(one: Graded, facts: Mapping[str, Any],
-                       late: Optional[Late]) -> Iterator[Notice]:
+                       late: Late | None) -> Iterator[Notice]:
     if facts.get("is_unknown_group"):
         yield notice(
             "unknown-group",

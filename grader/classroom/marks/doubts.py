@@ -7,7 +7,7 @@ import datetime
 import itertools
 import pathlib
 import re
-from typing import Collection, Dict, Iterable, Iterator, List, Optional
+from typing import Collection, Iterable, Iterator
 
 from basics import on_disk
 from conclave.common import times
@@ -27,7 +27,7 @@ from .lateness import Late
 _FIXED_ZONE = re.compile(r"EST|MST|GMT|Greenwich|Etc/GMT[+-](?!12\b)[1-9]\d?")
 
 
-def about_policy(late: Late, plan: CourseFile) -> List[Notice]:
+def about_policy(late: Late, plan: CourseFile) -> list[Notice]:
     """The labs that only use [late] share one warning."""
     shared = [_where(plan, title) for title, section in plan.sections.items()
               if not section.late]
@@ -90,7 +90,7 @@ def _about_numbers(late: Late) -> Iterator[Notice]:
             "not set")
 
 
-def _policies(plan: CourseFile) -> Dict[str, Late]:
+def _policies(plan: CourseFile) -> dict[str, Late]:
     """The valid policies. A lab's own report gives the error of any other."""
     found = {}
     for name, section in plan.sections.items():
@@ -100,7 +100,7 @@ def _policies(plan: CourseFile) -> Dict[str, Late]:
     return found
 
 
-def misplaced_extensions(plan: CourseFile, lab: str, late_rows: List[Graded]
+def misplaced_extensions(plan: CourseFile, lab: str, late_rows: list[Graded]
                          ) -> Iterator[Notice]:
     """Other labs' extensions for students who are late in `lab`, if the date
     suits this lab better."""
@@ -119,7 +119,7 @@ def misplaced_extensions(plan: CourseFile, lab: str, late_rows: List[Graded]
                             name, ""))), when, other.where, lab)
 
 
-def about_sections(plan: CourseFile, titles: Collection[str]) -> List[Notice]:
+def about_sections(plan: CourseFile, titles: Collection[str]) -> list[Notice]:
     """How these sections of a course file fit together with the others."""
     chosen = {name: lab for name, lab in plan.sections.items()
               if name in titles}
@@ -163,7 +163,7 @@ def _about_own_free_days(plan: CourseFile, section: Assignment
 
 
 def about_course(plan: CourseFile, formats: Formats = Formats(),
-                 former: Iterable[people.Person] = ()) -> List[Notice]:
+                 former: Iterable[people.Person] = ()) -> list[Notice]:
     """Everything that can be checked before there are results. `former` are
     the students who dropped."""
     found = [*about_sections(plan, plan.sections),
@@ -217,7 +217,7 @@ def _team_names(partners: Partners, formats: Formats) -> identity.Index:
 
 
 def _about_teams(path: pathlib.Path, encoding: str,
-                 directory: Optional[identity.Directory]) -> List[Notice]:
+                 directory: identity.Directory | None) -> list[Notice]:
     try:
         teams, warnings = team_table.read(path, encoding)
     except Trouble as error:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Dict, Iterator, List, Sequence, Tuple
+from typing import Iterator, Sequence
 
 from ..common.notice import Names, Notice, notice
 from ..results.store import Graded
@@ -12,7 +12,7 @@ from .marks import Mark, Marker, Policy
 from .overrides import EVERYBODY, Override
 
 
-def _outcome(mark: Mark) -> Tuple[object, ...]:
+def _outcome(mark: Mark) -> tuple[object, ...]:
     return (mark.final, mark.max_score, mark.pending, mark.excused,
             mark.is_missing, mark.free_days, mark.undecided)
 
@@ -20,8 +20,8 @@ def _outcome(mark: Mark) -> Tuple[object, ...]:
 def warnings(rows: Sequence[Graded], marks: Sequence[Mark], policy: Policy
              ) -> Iterator[Notice]:
     """An entry for a pending student may still get an effect."""
-    entries: Dict[str, List[Override]] = {}  # A team's has one per member.
-    by_student: Dict[str, List[Override]] = {}
+    entries: dict[str, list[Override]] = {}  # A team's has one per member.
+    by_student: dict[str, list[Override]] = {}
     for over in policy.overrides:
         entries.setdefault(over.where, []).append(over)
         by_student.setdefault(over.student, []).append(over)

@@ -8,8 +8,7 @@ attempt may be an earlier one, or one that came with another directory.
 from __future__ import annotations
 
 import pathlib
-from typing import (AbstractSet, Dict, Iterator, List, Mapping, Optional,
-                    Sequence, Tuple)
+from typing import AbstractSet, Iterator, Mapping, Sequence
 
 from basics import on_disk
 
@@ -28,19 +27,19 @@ _PLACES = (DOWNLOAD, FILES, SAVED, MISSING)
 
 
 def collect(results: pathlib.Path, uploads: Sequence[Graded],
-            authors: Mapping[str, Tuple[str, ...]], records: History,
-            late: Optional[Late], selecting: AbstractSet[str]
-            ) -> List[Attempt]:
+            authors: Mapping[str, tuple[str, ...]], records: History,
+            late: Late | None, selecting: AbstractSet[str]
+            ) -> list[Attempt]:
     """`authors` has the students whom each upload names, by its directory.
     `selecting` are the students whose attempt an override selects."""
     without_code = inspections.without_code(results)
-    newest: Dict[str, str] = {}  # An old group may still list a student.
+    newest: dict[str, str] = {}  # An old group may still list a student.
     for upload in uploads:
         if upload.standing.is_gone:
             continue
         for name in authors[submitter(upload)]:
             newest[name] = max(newest.get(name, ""), upload.upload.when)
-    found: List[Attempt] = []
+    found: list[Attempt] = []
     for upload in uploads:
         home = submitter(upload)
         names, own_records = authors[home], records.get(home, ())
@@ -107,9 +106,9 @@ def _has_names(upload: Graded) -> bool:
         and identity.platform_of(upload) != people.MOODLE
 
 
-def _of_upload(results: pathlib.Path, upload: Graded, authors: Tuple[str, ...],
-               records: Sequence[Record], late: Optional[Late], needs_all: bool
-               ) -> List[Attempt]:
+def _of_upload(results: pathlib.Path, upload: Graded, authors: tuple[str, ...],
+               records: Sequence[Record], late: Late | None, needs_all: bool
+               ) -> list[Attempt]:
     """The last attempt comes first. With `needs_all`, saved files are an
     attempt even if no time tells them from the last upload."""
     is_late = upload.upload.late
@@ -151,8 +150,8 @@ def _in_download(upload: Graded, last: Attempt) -> Iterator[Attempt]:
 
 
 def _recorded(results: pathlib.Path, upload: Graded, last: Attempt,
-              record: Record, late: Optional[Late], needs_all: bool
-              ) -> List[Attempt]:
+              record: Record, late: Late | None, needs_all: bool
+              ) -> list[Attempt]:
     """The attempts of an earlier download, one for each of its times."""
     is_canvas = identity.platform_of(upload) == people.CANVAS
     attempt = Attempt(
@@ -199,7 +198,7 @@ def _with_result(upload: Graded, attempt: Attempt) -> Attempt:
 
 
 def _left_behind(upload: Graded, attempts: Sequence[Attempt],
-                 records: Sequence[Record]) -> List[Attempt]:
+                 records: Sequence[Record]) -> list[Attempt]:
     """Without the download, only graded and saved files are left. A table
     may have lost the upload's row as well."""
     recorded = [when for record in records for when in record.times
@@ -221,17 +220,17 @@ def _left_behind(upload: Graded, attempts: Sequence[Attempt],
     return found
 
 
-def _union(names: Sequence[str], more: Sequence[str]) -> Tuple[str, ...]:
+def _union(names: Sequence[str], more: Sequence[str]) -> tuple[str, ...]:
     return tuple(dict.fromkeys([*names, *more]))
 
 
 def _merged(attempts: Sequence[Attempt],
-            authors: Mapping[str, Tuple[str, ...]]) -> List[Attempt]:
+            authors: Mapping[str, tuple[str, ...]]) -> list[Attempt]:
     """Combines what several sources know about one attempt. A download may
     list an attempt without its name or its authors."""
     names = {(author, attempt.when): attempt.name for attempt in attempts
              for author in attempt.authors if attempt.name}
-    groups: Dict[object, List[Attempt]] = {}
+    groups: dict[object, list[Attempt]] = {}
     for at, attempt in enumerate(attempts):
         name = attempt.name
         if attempt.kind == MISSING and not name:

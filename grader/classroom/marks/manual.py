@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import pathlib
 from dataclasses import dataclass, field, replace
-from typing import (Any, Dict, Iterable, Iterator, List, Optional, Sequence,
-                    Set, Tuple)
+from typing import Any, Iterable, Iterator, Sequence
 
 from basics import on_disk
 
@@ -32,22 +31,22 @@ class Manual:
     """All manual points under one name, by student."""
 
     most: float
-    points: Dict[str, Tuple[float, str]] = field(default_factory=dict)
-    shared: Dict[str, Tuple[float, str]] = field(default_factory=dict)
-    missing: Set[str] = field(default_factory=set)  # "Missing" in an export
+    points: dict[str, tuple[float, str]] = field(default_factory=dict)
+    shared: dict[str, tuple[float, str]] = field(default_factory=dict)
+    missing: set[str] = field(default_factory=set)  # "Missing" in an export
     scope: str = ""  # as in a Column
     is_interview: bool = False
     # The parts of each student's comment that are undeclared, and [team].
-    shareable: Dict[str, str] = field(default_factory=dict)
-    for_team: Dict[str, str] = field(default_factory=dict)
+    shareable: dict[str, str] = field(default_factory=dict)
+    for_team: dict[str, str] = field(default_factory=dict)
     # What a student reads besides the comment that comes with the points.
-    more_comments: Dict[str, List[str]] = field(default_factory=dict)
+    more_comments: dict[str, list[str]] = field(default_factory=dict)
 
     @property
     def is_personal(self) -> bool:
         return self.scope == PERSONAL if self.scope else self.is_interview
 
-    def of(self, student: str) -> Tuple[Optional[float], str]:
+    def of(self, student: str) -> tuple[float | None, str]:
         """A student's points, if there are any yet, and comments."""
         points, comment = self.points.get(student) or \
             self.shared.get(student) or (None, "")
@@ -72,11 +71,11 @@ def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
 
 
 def not_imported(results: pathlib.Path,
-                 kept: Sequence[Column]) -> List[Notice]:
+                 kept: Sequence[Column]) -> list[Notice]:
     """A warning for each of the results' own tables that has points which do
     not count."""
 
-    def points(some: Sequence[Column]) -> List[Tuple[str, float, Any, float]]:
+    def points(some: Sequence[Column]) -> list[tuple[str, float, Any, float]]:
         return sorted((one.name, one.most, row.ids, row.points)
                       for one in some for row in one.rows
                       if row.points is not None)
@@ -110,16 +109,16 @@ def _is_interview(column: Column) -> bool:
 
 
 def resolved(columns: Sequence[Column], students: Sequence[Graded]
-             ) -> Tuple[Dict[str, Manual], List[Notice]]:
+             ) -> tuple[dict[str, Manual], list[Notice]]:
     """The points by name and student, and warnings. Columns of one name from
     several files combine, as when graders split a class. Trouble."""
     directory = Directory(students)
     columns, warnings = _without_unusable_rows(columns, directory)
     entered = [(one, _by_student(one, directory)) for one in columns]
-    found: Dict[str, Manual] = {}
-    first: Dict[str, Column] = {}
-    origins: Dict[Tuple[str, str], Column] = {}
-    missing: Dict[str, str] = {}
+    found: dict[str, Manual] = {}
+    first: dict[str, Column] = {}
+    origins: dict[tuple[str, str], Column] = {}
+    missing: dict[str, str] = {}
     warnings += _separate_totals(entered)
     for column, rows in entered:
         other = first.setdefault(column.name.lower(), column)
@@ -148,7 +147,7 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
             if row.comment:
                 manual.shareable[student] = row.shareable
                 manual.for_team[student] = row.for_team
-    tables: Dict[str, List[Manual]] = {}
+    tables: dict[str, list[Manual]] = {}
     for column in columns:
         manual = found[first[column.name.lower()].name]
         tables.setdefault(column.source, []).append(manual)
@@ -172,8 +171,8 @@ def resolved(columns: Sequence[Column], students: Sequence[Graded]
     return found, warnings
 
 
-def _teams(students: Sequence[Graded]) -> List[List[Graded]]:
-    teams: Dict[str, List[Graded]] = {}
+def _teams(students: Sequence[Graded]) -> list[list[Graded]]:
+    teams: dict[str, list[Graded]] = {}
     for member in students:
         teams.setdefault(member.standing.team or submitter(member),
                          []).append(member)
@@ -196,11 +195,11 @@ def _about_differences(name: str, column: Manual,
 
 
 def _without_unusable_rows(columns: Sequence[Column], directory: Directory
-                           ) -> Tuple[List[Column], List[Notice]]:
+                           ) -> tuple[list[Column], list[Notice]]:
     """Leaves out each optional row that names no student, or that contradicts
     an earlier one. Returns warnings too."""
     kept, warnings = [], []
-    earlier: Dict[Tuple[str, str], Tuple[str, Row]] = {}
+    earlier: dict[tuple[str, str], tuple[str, Row]] = {}
     for column in columns:
         rows = []
         for row in column.rows:
@@ -219,7 +218,7 @@ def _without_unusable_rows(columns: Sequence[Column], directory: Directory
 
 
 def _check_first(column: Column, row: Row, student: str,
-                 earlier: Dict[Tuple[str, str], Tuple[str, Row]]
+                 earlier: dict[tuple[str, str], tuple[str, Row]]
                  ) -> None:
     """Records a student's deduction. Trouble if there is another one."""
     if column.most or row.points is None:
@@ -245,7 +244,7 @@ def _keep_comments(column: Column, manual: Manual, directory: Directory
 
 
 def _share(name: str, column: Manual, teams: Iterable[Sequence[Graded]],
-           tables: Sequence[List[Manual]]) -> List[Notice]:
+           tables: Sequence[list[Manual]]) -> list[Notice]:
     """Fills the empty cells of a column from partners. Returns warnings."""
     if column.is_personal:
         return []
@@ -284,7 +283,7 @@ def _share_comments(column: Manual, teams: Iterable[Sequence[Graded]]) -> None:
                 if comment not in ("", column.for_team.get(row.student)))
 
 
-def _giver(column: Manual, team: Sequence[Graded]) -> Optional[Graded]:
+def _giver(column: Manual, team: Sequence[Graded]) -> Graded | None:
     """The member whose points the others get. It is the one whose upload
     counts, or else any if they agree. If the column is not declared, it must
     be a member who has submitted."""
@@ -301,9 +300,9 @@ def _giver(column: Manual, team: Sequence[Graded]) -> Optional[Graded]:
 
 
 def _by_student(column: Column, directory: Directory, missing: bool = False
-                ) -> Dict[str, Row]:
+                ) -> dict[str, Row]:
     """The rows with points, or those without a submission. Trouble."""
-    found: Dict[str, Row] = {}
+    found: dict[str, Row] = {}
     for row in column.rows:
         if row.points is None or row.is_missing != missing:
             continue
@@ -321,13 +320,13 @@ def _by_student(column: Column, directory: Directory, missing: bool = False
     return found
 
 
-def _students_of(row: Row, column: Column, directory: Directory) -> List[str]:
+def _students_of(row: Row, column: Column, directory: Directory) -> list[str]:
     return directory.find_rows(row.name, row.ids,
                                f"{column.source}, line {row.line}")
 
 
-def _separate_totals(entered: Sequence[Tuple[Column, Dict[str, Row]]]
-                     ) -> List[Notice]:
+def _separate_totals(entered: Sequence[tuple[Column, dict[str, Row]]]
+                     ) -> list[Notice]:
     """Files with only a total are parts of one table if their students differ.
     Otherwise each gets its own name, so that they add up. Returns warnings."""
     totals = [(one, rows) for one, rows in entered if one.name == ONLY_TOTAL]

@@ -9,7 +9,7 @@ from __future__ import annotations
 import datetime
 import math
 import re
-from typing import List, Optional, Sequence, Tuple
+from typing import Sequence
 
 from conclave.common import times
 from conclave.common.calendars import plain
@@ -26,10 +26,10 @@ _TOLERANCE = 2 * MINUTE
 _UNITS = (("day|tag|jour|dia|giorn|dag", DAY),
           ("hour|stund|std|heure|hora|or[ae]|uur|uren|tim", HOUR),
           ("min", MINUTE), ("se[ckg]", MINUTE / 60))
-Span = Tuple[datetime.timedelta, datetime.timedelta]  # the least and the most
+Span = tuple[datetime.timedelta, datetime.timedelta]  # the least and the most
 
 
-def warnings(rows: Sequence[Graded], late: Optional[Late]) -> List[Notice]:
+def warnings(rows: Sequence[Graded], late: Late | None) -> list[Notice]:
     """One warning, if any status contradicts the days that a time is late."""
     names = [identity.label(row) for row in rows
              if late and _is_contradicted(row, late)]

@@ -10,7 +10,7 @@ from __future__ import annotations
 import fnmatch
 import pathlib
 from dataclasses import replace
-from typing import Iterator, List, Sequence, Set
+from typing import Iterator, Sequence
 
 from conclave.course.course_file import Assignment, CourseFile
 from conclave.course.discover import Course
@@ -24,12 +24,12 @@ from . import lateness
 _ADVICE = "sections inherit nothing from each other, so set it in both"
 
 
-def _others(plan: CourseFile, section: Assignment) -> List[Assignment]:
+def _others(plan: CourseFile, section: Assignment) -> list[Assignment]:
     return [other for other in plan.sections_of(section.name)
             if other.title != section.title]
 
 
-def _teams(section: Assignment) -> Set[str]:
+def _teams(section: Assignment) -> set[str]:
     """Each team as text, or the name of their table."""
     if isinstance(section.partners, pathlib.Path):
         return {section.partners.name}

@@ -10,37 +10,37 @@ from __future__ import annotations
 
 import itertools
 from dataclasses import replace
-from typing import Any, Dict, List, Mapping, Sequence, Tuple
+from typing import Any, Mapping, Sequence
 
 from .overrides import EVERYBODY, LAB, SAFETY, TEST, TOTAL, Override, Score
 
 ROUNDING = 0.005  # Points have two decimals.
 
 
-def _stage(over: Override) -> Tuple[bool, bool]:
+def _stage(over: Override) -> tuple[bool, bool]:
     return over.student != EVERYBODY, over.score.is_relative
 
 
-def in_order(entries: Sequence[Override]) -> List[Override]:
+def in_order(entries: Sequence[Override]) -> list[Override]:
     """Gains come before losses, because no loss takes a score below 0."""
     return sorted(entries, key=lambda over: (
         _stage(over), over.score.points < 0, -len(over.tests),
         names_test(over), over.name, over.score.points, over.because))
 
 
-def stages(entries: Sequence[Override]) -> List[List[Override]]:
+def stages(entries: Sequence[Override]) -> list[list[Override]]:
     """A percentage is of the score at the start of its entry's stage."""
     return [list(stage)
             for _, stage in itertools.groupby(in_order(entries), _stage)]
 
 
-def class_sets(entries: Sequence[Override], what: str) -> List[Override]:
+def class_sets(entries: Sequence[Override], what: str) -> list[Override]:
     return [over for over in entries
             if over.what == what and _stage(over) == (False, False)]
 
 
 def total_as_labs(entries: Sequence[Override], scores: Mapping[str, float],
-                  maxima: Mapping[str, float]) -> List[Override]:
+                  maxima: Mapping[str, float]) -> list[Override]:
     """Divides the total that is set for the class among the labs, so that a
     student's entries for labs and tests can apply to it."""
     total = class_sets(entries, TOTAL)[0]
@@ -55,7 +55,7 @@ def total_as_labs(entries: Sequence[Override], scores: Mapping[str, float],
 
 
 def lab_as_tests(entries: Sequence[Override], lab: Override,
-                 tests: Sequence[str]) -> List[Override]:
+                 tests: Sequence[str]) -> list[Override]:
     """The same for a lab's score, which no safety deduction reduces."""
     found = [
         replace(lab, what=TEST, name=f"lab {lab.name}", tests=tuple(tests),
@@ -100,7 +100,7 @@ def is_passed(name: str, tests: Mapping[str, Mapping[str, Any]],
 
 
 def shares(total: float, scores: Mapping[str, float],
-           maxima: Mapping[str, float]) -> Dict[str, float]:
+           maxima: Mapping[str, float]) -> dict[str, float]:
     """Divides a new sum among tests, and moves no points between them. A loss
     takes from the earned points, and a gain first fills the missing ones."""
     before = sum(scores.values())

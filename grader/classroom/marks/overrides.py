@@ -25,8 +25,7 @@ import math
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import (Any, Dict, Iterator, List, Mapping, Optional, Sequence,
-                    Set, Tuple)
+from typing import Any, Iterator, Mapping, Sequence
 
 from basics import lab_names
 from conclave.course import scoring
@@ -46,7 +45,7 @@ SAFETY, WAIVED = "safety", "waived"
 _KEYS = ("student", *_WHAT, "score", "worth", "total_stays", "was", "reason",
          "by", "date", SAFETY)
 _RELATIVE = re.compile(r"(?P<by>[+-] ?\d+(?:\.\d+)?) ?(?P<percent>%?)")
-Lab = Dict[str, Any]
+Lab = dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -61,7 +60,7 @@ class Score:
     is_held: bool = False   # It is relative, so it conflicts with no total.
 
     def of(self, before: float, most: float, least: float = 0.0,
-           base: Optional[float] = None) -> float:
+           base: float | None = None) -> float:
         """The points then. A change takes none below `least`. A percentage is
         of `base`, the points before the other changes."""
         if self.is_full:
@@ -92,13 +91,13 @@ class Override:
     what: str                     # TEST (also parts), LAB, SAFETY, TOTAL, WITH
     name: str                     # of the tests, lab, partner or attempt
     score: Score
-    was: Optional[float]
+    was: float | None
     reason: str
     by: str
-    worth: Optional[float] = None  # the tests' points for everybody
+    worth: float | None = None  # the tests' points for everybody
     total_stays: bool = False
     where: str = ""               # the file and the entry, for messages
-    tests: Tuple[str, ...] = ()   # that name selects; set by resolved()
+    tests: tuple[str, ...] = ()   # that name selects; set by resolved()
     file: str = ""
 
     @property
@@ -124,7 +123,7 @@ def check_keys(data: Mapping[str, Any], known: Sequence[str], where: str
 
 
 def read_overrides(path: pathlib.Path, name: str = "", encoding: str = ""
-                   ) -> List[Override]:
+                   ) -> list[Override]:
     """name is what messages call the file. Trouble."""
     name = name or path.name
     data = store.read_json(path, True, encoding)
@@ -165,7 +164,7 @@ def _override(data: Any, where: str) -> Override:
 
 
 def _points(data: Mapping[str, Any], what: str, where: str
-            ) -> Tuple[Score, Optional[float]]:
+            ) -> tuple[Score, float | None]:
     """The score that an entry gives, or what it makes tests worth."""
     if what == SAFETY:
         return Score(), None
@@ -205,7 +204,7 @@ def _score(value: Any, where: str) -> Score:
 
 def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
              directory: Directory, more_labs: Sequence[str] = (),
-             titles: Mapping[str, str] = {}) -> List[Override]:
+             titles: Mapping[str, str] = {}) -> list[Override]:
     """The entries that change points, with the exact names of their students,
     labs and tests. `titles` has the lab of each deadline in effect. Trouble if
     a name matches nothing."""
@@ -216,7 +215,7 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
     found = []
     with_safety = {lab["name"] for student in graded for lab in student.labs
                    if scoring.deduction_of(lab).percent}
-    priced: Dict[str, Override] = {}
+    priced: dict[str, Override] = {}
     for over in (one for one in overrides if one.what not in (WITH, ATTEMPT)):
         students = [EVERYBODY] if over.student == EVERYBODY else \
             directory.find_all(over.student, over.where)
@@ -240,7 +239,7 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
 def is_version_of(new: Sequence[Override], old: Sequence[Override]) -> bool:
     """Whether a list is empty, or has an entry of the old list with at most
     its student, its score or its reason corrected."""
-    def keys(entries: Sequence[Override]) -> Set[Tuple[Any, ...]]:
+    def keys(entries: Sequence[Override]) -> set[tuple[Any, ...]]:
         return {(one.what, one.name, *two) for one in entries
                 for two in itertools.combinations(
                     (one.student, (one.score, one.worth), one.reason), 2)}
@@ -248,13 +247,13 @@ def is_version_of(new: Sequence[Override], old: Sequence[Override]) -> bool:
     return not new or bool(keys(new) & keys(old))
 
 
-def _named(over: Override) -> Optional[List[str]]:
+def _named(over: Override) -> list[str] | None:
     return None if over.student == EVERYBODY else [over.student]
 
 
 def _doubled(overrides: Sequence[Override]) -> Iterator[Notice]:
     """A warning if two files adjust one score for one reason."""
-    first: Dict[Tuple[Any, ...], Override] = {}
+    first: dict[tuple[Any, ...], Override] = {}
     for over in overrides:
         other = first.setdefault((
             over.student, over.what, over.tests or over.name,
@@ -270,9 +269,9 @@ def _doubled(overrides: Sequence[Override]) -> Iterator[Notice]:
 
 
 def combined(overrides: Sequence[Override]
-             ) -> Tuple[List[Override], List[Notice]]:
+             ) -> tuple[list[Override], list[Notice]]:
     """The resolved entries of all files, and warnings. Trouble."""
-    first: Dict[Override, Override] = {}
+    first: dict[Override, Override] = {}
     unique, warnings = [], []
     for over in overrides:
         same = first.setdefault(
@@ -292,7 +291,7 @@ def combined(overrides: Sequence[Override]
 
 def _check_sets(overrides: Sequence[Override]) -> None:
     """Trouble if the order of two entries would decide a score."""
-    setters: Dict[Tuple[str, str, str], List[Override]] = {}
+    setters: dict[tuple[str, str, str], list[Override]] = {}
     for over in overrides:
         if over.worth is not None or over.score.is_relative:
             continue
@@ -327,7 +326,7 @@ def _lab(text: str, labs: Sequence[str], where: str) -> str:
     return name
 
 
-def _tests(over: Override, parts: Mapping[str, str]) -> Tuple[str, ...]:
+def _tests(over: Override, parts: Mapping[str, str]) -> tuple[str, ...]:
     """A test, a part or a pattern. The lab may be omitted if there is one."""
     labs = {part.partition("/")[0] for part in parts.values()}
     name = over.name
@@ -346,7 +345,7 @@ def _tests(over: Override, parts: Mapping[str, str]) -> Tuple[str, ...]:
 
 
 def priced(graded: Sequence[Graded], overrides: Sequence[Override]
-           ) -> List[Graded]:
+           ) -> list[Graded]:
     """The results as if the tests had always had their new "worth". Several
     tests share it in proportion to their points. What a test gave before is
     kept as "given"."""
@@ -356,7 +355,7 @@ def priced(graded: Sequence[Graded], overrides: Sequence[Override]
     most = collections.defaultdict(float, {
         test["name"]: test["max_score"]
         for one in graded for _, test in one.tests()})
-    prices: Dict[str, Tuple[float, bool]] = {}
+    prices: dict[str, tuple[float, bool]] = {}
     for over in entries:
         whole = sum(most[test] for test in over.tests)
         for test in over.tests:
@@ -364,7 +363,7 @@ def priced(graded: Sequence[Graded], overrides: Sequence[Override]
             if share or not over.worth:  # One without points stays.
                 prices[test] = (share * (over.worth or 0.0), over.total_stays)
     found = []
-    shared: Dict[Any, Dict[str, Any]] = {}  # as in summary.py
+    shared: dict[Any, dict[str, Any]] = {}  # as in summary.py
     for one in graded:
         labs = [_priced(lab, prices) for lab in one.labs]
         labs = [{**lab, "tests": [shared.setdefault(
@@ -377,7 +376,7 @@ def priced(graded: Sequence[Graded], overrides: Sequence[Override]
     return found
 
 
-def _priced(lab: Lab, prices: Mapping[str, Tuple[float, bool]]) -> Lab:
+def _priced(lab: Lab, prices: Mapping[str, tuple[float, bool]]) -> Lab:
     mine = [prices[test["name"]] for test in lab["tests"]
             if test["name"] in prices]
     if not mine:

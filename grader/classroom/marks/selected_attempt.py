@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from typing import List, Sequence
+from typing import Sequence
 
 from conclave.common import times
 
@@ -36,7 +36,7 @@ def find(override: Override, attempts: Sequence[Attempt],
         + (f"; name one of these:{choices}" if choices else ""))
 
 
-def _names(attempt: Attempt) -> List[str]:
+def _names(attempt: Attempt) -> list[str]:
     if attempt.kind in (COMMIT, TAG):
         return [attempt.id[:_DIGEST_LENGTH]]
     name = attempt.name or (attempt.id if attempt.kind != SAVED else "")

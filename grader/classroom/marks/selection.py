@@ -18,8 +18,7 @@ from __future__ import annotations
 
 import datetime
 import enum
-from typing import (Callable, Container, Dict, Iterable, List, Mapping,
-                    NamedTuple, Optional, Sequence, Tuple)
+from typing import Callable, Container, Iterable, Mapping, NamedTuple, Sequence
 
 from conclave.common import times
 
@@ -31,10 +30,10 @@ EARLIEST = datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
 class Team(NamedTuple):
     """A student without a partner is a team of one."""
 
-    members: Tuple[str, ...]
-    uploaders: Tuple[str, ...]  # whose attempts may count, in the listed order
+    members: tuple[str, ...]
+    uploaders: tuple[str, ...]  # whose attempts may count, in the listed order
     is_listed: bool = False     # by the staff, and not only by a platform
-    preferred: Tuple[str, ...] = ()  # uploaders who beat a later upload
+    preferred: tuple[str, ...] = ()  # uploaders who beat a later upload
     has_override: bool = False  # Otherwise they are preferred until a regrade.
 
 
@@ -48,7 +47,7 @@ class CommitLimit(NamedTuple):
 class Policy(NamedTuple):
     enrolled: Container[str]
     is_too_late: Callable[[str, str], bool]  # for a student, at an ISO time
-    due: Optional[datetime.datetime] = None  # in the course's zone
+    due: datetime.datetime | None = None  # in the course's zone
     commit_limits: Mapping[str, CommitLimit] = {}  # by the clone's home
     selected: Mapping[str, Attempt] = {}  # by overrides, for these students
 
@@ -93,33 +92,33 @@ class Choice(NamedTuple):
     winner: Finalist  # Its files are available.
     when: str         # the time that counts; "" if there is none
     reason: str       # "" if it is simply the last upload
-    first: Optional[Attempt]    # the same files earlier, if their time counts
-    missing: Optional[Attempt]  # It would count if its files were available.
-    untimed: Optional[Attempt]  # Its time matters, and a table can give it.
-    rivals: Tuple[Tuple[Finalist, Why], ...]  # with other files
-    too_late: Tuple[Attempt, ...]  # last uploads that earn a member nothing
+    first: Attempt | None    # the same files earlier, if their time counts
+    missing: Attempt | None  # It would count if its files were available.
+    untimed: Attempt | None  # Its time matters, and a table can give it.
+    rivals: tuple[tuple[Finalist, Why], ...]  # with other files
+    too_late: tuple[Attempt, ...]  # last uploads that earn a member nothing
     # The members because of whom a last upload was passed over, although it
     # earns points for the others.
-    shut_out: Tuple[str, ...]
+    shut_out: tuple[str, ...]
     is_selected: bool = False   # by an override
     # The other attempts that have no code, but whose written work counts. The
     # later ones replace the winner's, and the others only fill its gaps.
-    later_writing: Tuple[Attempt, ...] = ()
-    other_writing: Tuple[Attempt, ...] = ()
+    later_writing: tuple[Attempt, ...] = ()
+    other_writing: tuple[Attempt, ...] = ()
     lacks_code: bool = False    # That is why the last upload does not count.
     is_listed: bool = False     # The last download has it, under any member.
 
 
 class Selection(NamedTuple):
-    choices: Dict[str, Choice]  # by student, if there is any attempt
-    finalists: List[Finalist]   # Grading needs a result for each.
+    choices: dict[str, Choice]  # by student, if there is any attempt
+    finalists: list[Finalist]   # Grading needs a result for each.
 
 
 def select(attempts: Iterable[Attempt], teams: Iterable[Team], policy: Policy
            ) -> Selection:
     """Of two equal attempts of one student, the first in `attempts` counts."""
-    by_author: Dict[str, List[Attempt]] = {}
-    commits: Dict[str, List[Attempt]] = {}
+    by_author: dict[str, list[Attempt]] = {}
+    commits: dict[str, list[Attempt]] = {}
     for attempt in attempts:
         if attempt.kind == COMMIT:
             commits.setdefault(attempt.home, []).append(attempt)
@@ -140,7 +139,7 @@ def select(attempts: Iterable[Attempt], teams: Iterable[Team], policy: Policy
     return found
 
 
-def moment(when: Optional[str], due: Optional[datetime.datetime]
+def moment(when: str | None, due: datetime.datetime | None
            ) -> datetime.datetime:
     """Orders uploads. One without a time comes first."""
     zone = due.tzinfo if due else datetime.timezone.utc
@@ -177,7 +176,7 @@ class _Contest:
     def _moment(self, attempt: Attempt) -> datetime.datetime:
         return moment(attempt.when, self._policy.due)
 
-    def _sharers(self, attempt: Attempt) -> List[str]:
+    def _sharers(self, attempt: Attempt) -> list[str]:
         """The students who would get the attempt's grade."""
         students = self._team.members
         if not self._team.is_listed:
@@ -185,7 +184,7 @@ class _Contest:
             students = attempt.last_of if is_last else attempt.authors
         return [name for name in students if name in self._policy.enrolled]
 
-    def _shut_out(self, attempt: Attempt) -> List[str]:
+    def _shut_out(self, attempt: Attempt) -> list[str]:
         """An attempt without a time counts as on time."""
         return [name for name in self._sharers(attempt) if attempt.when
                 and self._policy.is_too_late(name, attempt.when)]
@@ -193,11 +192,11 @@ class _Contest:
     def _is_worthless(self, attempt: Attempt) -> bool:
         return 0 < len(self._shut_out(attempt)) == len(self._sharers(attempt))
 
-    def _last_uploads(self, uploader: str) -> List[Attempt]:
+    def _last_uploads(self, uploader: str) -> list[Attempt]:
         return [attempt for attempt in self._by_author.get(uploader, ())
                 if uploader in attempt.last_of]
 
-    def finalists(self, needs_files: bool) -> List[Finalist]:
+    def finalists(self, needs_files: bool) -> list[Finalist]:
         selected = self._selected
         if selected and (selected.has_files or not needs_files):
             return [Finalist(uploader, selected)
@@ -217,7 +216,7 @@ class _Contest:
         return found
 
     def _best_of(self, uploader: str, own: Sequence[Attempt]) -> Attempt:
-        def rank(attempt: Attempt) -> Tuple[object, ...]:
+        def rank(attempt: Attempt) -> tuple[object, ...]:
             is_useful = not self._is_worthless(attempt)
             time = self._moment(attempt) if attempt.when else \
                 self._policy.due or EARLIEST
@@ -302,9 +301,9 @@ class _Contest:
             for last in last_uploads)
 
     def _writing(self, winner: Finalist
-                 ) -> Tuple[Tuple[Attempt, ...], Tuple[Attempt, ...]]:
+                 ) -> tuple[tuple[Attempt, ...], tuple[Attempt, ...]]:
         """Choice.later_writing and Choice.other_writing, the oldest first."""
-        def order(attempt: Attempt) -> Tuple[object, ...]:
+        def order(attempt: Attempt) -> tuple[object, ...]:
             return self._moment(attempt), attempt.serial, attempt.version
 
         later, others = [], []
@@ -322,9 +321,9 @@ class _Contest:
                 tuple(sorted(others, key=order)))
 
     def _passed_over_for(self, too_late: Sequence[Attempt], best: Attempt
-                         ) -> Tuple[str, ...]:
+                         ) -> tuple[str, ...]:
         least = len(self._shut_out(best))
-        names: List[str] = []
+        names: list[str] = []
         for attempt in too_late:
             shut_out = self._shut_out(attempt)
             if least < len(shut_out) and not self._is_worthless(attempt) \
@@ -332,7 +331,7 @@ class _Contest:
                 names += shut_out
         return tuple(dict.fromkeys(names))
 
-    def _time_of(self, attempt: Attempt) -> Tuple[str, Optional[Attempt]]:
+    def _time_of(self, attempt: Attempt) -> tuple[str, Attempt | None]:
         """The time that counts, and the earlier upload of the same files if
         that saves the attempt from being late."""
         own, due = attempt.when or "", self._policy.due
@@ -356,7 +355,7 @@ class _Contest:
             return first.when or "", first
         return own or first.when or "", None
 
-    def _untimed(self, winner: Finalist, when: str) -> Optional[Attempt]:
+    def _untimed(self, winner: Finalist, when: str) -> Attempt | None:
         """An earlier version without a time that counts, or that has the same
         files as a late attempt that counts."""
         attempt, due = winner.attempt, self._policy.due
@@ -370,7 +369,7 @@ class _Contest:
             if other.version and not (other.when or other.last_of)
             and _is_same(other, attempt)), None)
 
-    def _reason(self, winner: Finalist, first: Optional[Attempt]) -> str:
+    def _reason(self, winner: Finalist, first: Attempt | None) -> str:
         attempt = winner.attempt
         which = describe(attempt)
         if attempt == self._selected:

@@ -10,8 +10,7 @@ from __future__ import annotations
 
 import functools
 import re
-from typing import (AbstractSet, FrozenSet, Iterable, List, Mapping,
-                    NamedTuple, Optional, Set, Tuple)
+from typing import AbstractSet, Iterable, Mapping, NamedTuple
 
 from basics import step_names
 from conclave.common import c_source
@@ -31,12 +30,12 @@ _IGNORED = frozenset("{ } const static inline".split())
 _KEYWORDS = frozenset("break case continue default do else enum for goto if "
                       "return sizeof struct switch union while".split())
 _EXAMPLE = re.compile(r"^ *```c?\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
-Solutions = Mapping[str, Mapping[str, FrozenSet[str]]]  # by name, then by file
+Solutions = Mapping[str, Mapping[str, frozenset[str]]]  # by name, then by file
 
 
 class Match(NamedTuple):
     solution: str           # its name in shipped.py
-    files: Tuple[str, ...]  # of that solution
+    files: tuple[str, ...]  # of that solution
     found: int              # of these files' sequences
     total: int
 
@@ -67,10 +66,10 @@ def _symbol(token: str) -> str:
 
 
 @functools.lru_cache(maxsize=64)
-def functions(code: str) -> Tuple[str, ...]:
+def functions(code: str) -> tuple[str, ...]:
     """The symbols of a file, split after each outermost block."""
-    found: List[str] = []
-    symbols: List[str] = []
+    found: list[str] = []
+    symbols: list[str] = []
     depth = 0
     for match in c_source.tokens_in(code):
         token = match[0]
@@ -85,30 +84,30 @@ def functions(code: str) -> Tuple[str, ...]:
     return (*found, "".join(symbols))
 
 
-def cut(*texts: str) -> FrozenSet[str]:
+def cut(*texts: str) -> frozenset[str]:
     """The sequences in some strings of symbols."""
-    found: Set[str] = set()
+    found: set[str] = set()
     for text in texts:
         found.update([text[at:at + _LENGTH]
                       for at in range(len(text) - _LENGTH + 1)])
     return frozenset(found)
 
 
-def _sequences(code: str) -> FrozenSet[str]:
+def _sequences(code: str) -> frozenset[str]:
     return cut("".join(functions(code)))
 
 
 _of_function = functools.lru_cache(maxsize=None)(_sequences)
 
 
-def _of_shipped(code: str) -> FrozenSet[str]:
+def _of_shipped(code: str) -> frozenset[str]:
     """No sequence spans two functions, so their order does not matter. The
     solutions share most functions, which are thus read only once."""
     return frozenset().union(*map(_of_function, code.split("\n}\n")))
 
 
 @functools.lru_cache(maxsize=None)
-def given(stage: str) -> FrozenSet[str]:
+def given(stage: str) -> frozenset[str]:
     """The sequences of the starter code and of the pages' examples."""
     texts = shipped.all_starter_code(stage)
     for page in (*ROOT.glob(f"labs/{stage}/*.md"), ROOT / "docs/runtime.md"):
@@ -117,7 +116,7 @@ def given(stage: str) -> FrozenSet[str]:
 
 
 @functools.lru_cache(maxsize=None)
-def dictated(stage: str) -> FrozenSet[str]:
+def dictated(stage: str) -> frozenset[str]:
     """given(), and the reference solutions, which the recipes describe."""
     found = set(given(stage))
     for files in shipped.references(stage).values():
@@ -139,7 +138,7 @@ def own_count(stage: str, code: str) -> int:
     return len(cut(*functions(code)) - given(stage))
 
 
-def matches(solutions: Solutions, written: AbstractSet[str]) -> List[Match]:
+def matches(solutions: Solutions, written: AbstractSet[str]) -> list[Match]:
     count = functools.cache(lambda theirs: len(theirs & written))
     result = []
     for name, files in solutions.items():
@@ -154,7 +153,7 @@ def matches(solutions: Solutions, written: AbstractSet[str]) -> List[Match]:
     return result
 
 
-def find(stage: str, sources: Iterable[str]) -> Optional[Match]:
+def find(stage: str, sources: Iterable[str]) -> Match | None:
     """The solution that a lab's sources resemble most, if they are a copy."""
     written = frozenset().union(*map(_sequences, sources))
     if len(written) < LEAST_COUNT:

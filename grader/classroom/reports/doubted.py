@@ -7,7 +7,7 @@ tables below have the exceptions.
 from __future__ import annotations
 
 import contextlib
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Set
+from typing import Any, Iterable, Sequence
 
 from ..common.notice import Notice, causes, kind_of, students_of
 from ..common.trouble import Trouble
@@ -34,14 +34,14 @@ _TEAMS = {"partner-submitted", "partner-too-late", "flaky",
           "unreadable-upload"}
 
 
-def find(told: Class, warnings: Iterable[Notice]) -> Set[str]:
+def find(told: Class, warnings: Iterable[Notice]) -> set[str]:
     """`warnings` are those that are open."""
     graded = told.graded
     uploads = {row.student: submitter(row) for row in told.rows}
     absent = {mark.student for mark in told.marks if mark.is_missing}
-    named: Set[str] = set()
-    teams: Set[str] = set()
-    tables: Dict[int, Dict[int, List[str]]] = {}
+    named: set[str] = set()
+    teams: set[str] = set()
+    tables: dict[int, dict[int, list[str]]] = {}
     for warning in causes(warnings):
         kind, students = kind_of(warning), students_of(warning)
         if kind in _NOBODY:
@@ -60,7 +60,7 @@ def find(told: Class, warnings: Iterable[Notice]) -> Set[str]:
             if row.student in named or submitter(row) in teams}
 
 
-def _by_line(told: Class, table: Sequence[Any]) -> Dict[int, List[str]]:
+def _by_line(told: Class, table: Sequence[Any]) -> dict[int, list[str]]:
     directory, found = Directory([*told.rows, *told.dropped]), {}
     for row in table:
         with contextlib.suppress(Trouble):
@@ -68,8 +68,8 @@ def _by_line(told: Class, table: Sequence[Any]) -> Dict[int, List[str]]:
     return found
 
 
-def _in_lines(numbers: Sequence[int], by_line: Dict[int, List[str]]
-              ) -> Optional[List[str]]:
+def _in_lines(numbers: Sequence[int], by_line: dict[int, list[str]]
+              ) -> list[str] | None:
     """None if a row names no student, because it may be meant for any."""
     if any(line not in by_line for line in numbers):
         return None
@@ -80,7 +80,7 @@ def is_everyone(told: Class) -> bool:
     return 0 < len(told.doubted) == len(told.graded)
 
 
-def lines(told: Class) -> List[str]:
+def lines(told: Class) -> list[str]:
     """What was left out, and how to post it."""
     if not told.doubted:
         return []

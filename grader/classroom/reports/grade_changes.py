@@ -11,7 +11,7 @@ import dataclasses
 import pathlib
 from dataclasses import dataclass
 from statistics import median
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 from ..marks import marks
 from ..marks.overrides import EVERYBODY
@@ -20,7 +20,7 @@ from ..results.store import Graded
 from ..roster.identity import label
 
 
-def find(results: pathlib.Path) -> List[compare.Pair]:
+def find(results: pathlib.Path) -> list[compare.Pair]:
     """Those whose points or verdicts moved."""
     changes = []
     for before in store.each(results, store.EARLIER):
@@ -50,12 +50,12 @@ def _why(before: store.Graded, now: store.Graded) -> str:
                                 "options")
 
 
-def headline(changes: List[compare.Pair]) -> str:
+def headline(changes: list[compare.Pair]) -> str:
     return (f"{len(changes)} result{'s' if len(changes) != 1 else ''} changed "
             "in the last regrade")
 
 
-def text(changes: List[compare.Pair]) -> str:
+def text(changes: list[compare.Pair]) -> str:
     """changes.txt."""
     if not changes:
         return "No result changed in the last regrade.\n"
@@ -72,10 +72,10 @@ class Difference:
     """One decision, and whose marks it moved."""
 
     what: str
-    moved: List[Tuple[str, str, str]]      # student, before, after
-    median: Tuple[float, float]            # of the points, in per cent
+    moved: list[tuple[str, str, str]]      # student, before, after
+    median: tuple[float, float]            # of the points, in per cent
 
-    def lines(self) -> List[str]:
+    def lines(self) -> list[str]:
         return [f"{self.what}: {len(self.moved)} "
                 f"grade{'s' if len(self.moved) != 1 else ''} changed; the "
                 f"median went from {self.median[0]:.1f} % to "
@@ -85,7 +85,7 @@ class Difference:
 
 
 def differences(graded: Sequence[Graded], policy: marks.Policy
-                ) -> List[Difference]:
+                ) -> list[Difference]:
     """One for each decision about everybody."""
     general = [over for over in policy.overrides if over.student == EVERYBODY]
     after = marks.mark_all(graded, policy) if general else []

@@ -15,7 +15,6 @@ import json
 import pathlib
 import zipfile
 import zlib
-from typing import Dict
 
 from basics import on_disk
 from conclave.common.failure import GraderError
@@ -23,7 +22,7 @@ from conclave.common.failure import GraderError
 INDEX = ".index"
 
 
-def read(store: pathlib.Path, prefix: str = "") -> Dict[str, Dict[str, bytes]]:
+def read(store: pathlib.Path, prefix: str = "") -> dict[str, dict[str, bytes]]:
     """Each kit's files whose names start with `prefix`, oldest kit first.
     Raises GraderError."""
     if not on_disk.exists(store):
@@ -39,7 +38,7 @@ def read(store: pathlib.Path, prefix: str = "") -> Dict[str, Dict[str, bytes]]:
         raise GraderError(
             f"{store} is damaged ({error}); install the kit again") from None
     found = {}
-    files: Dict[str, bytes] = {}
+    files: dict[str, bytes] = {}
     for kit in numbers:
         for name, versions in members.items():
             if versions.get(kit) is not None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
-from typing import Dict, List
 
 from basics import on_disk
 from conclave.common import times
@@ -30,7 +29,7 @@ def _digest(data: bytes) -> str:
     return store.digest(data)[:8]
 
 
-def reported_times(results: pathlib.Path) -> Dict[str, str]:
+def reported_times(results: pathlib.Path) -> dict[str, str]:
     """Each student's submission time in the last report, as ISO."""
     found = {}
     with contextlib.suppress(Trouble):  # It is missing or no table.
@@ -41,7 +40,7 @@ def reported_times(results: pathlib.Path) -> Dict[str, str]:
     return found
 
 
-def save_edits(results: pathlib.Path) -> List[Notice]:
+def save_edits(results: pathlib.Path) -> list[Notice]:
     """Call this before grades change. Returns a warning per saved version."""
     if on_disk.is_file(results / _NAME):
         data = (results / _NAME).read_bytes()

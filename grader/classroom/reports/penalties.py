@@ -7,7 +7,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
-from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import NamedTuple, Sequence
 
 from basics import on_disk
 from conclave.course.course_file import CourseFile
@@ -28,11 +28,11 @@ from .inputs import Inputs, everyone
 class Grades(NamedTuple):
     """The grades of one results directory."""
 
-    own: List[Graded]   # the submissions
-    rows: List[Graded]  # the students
+    own: list[Graded]   # the submissions
+    rows: list[Graded]  # the students
     policy: marks.Policy
-    marks: List[marks.Mark]
-    warnings: List[Notice]
+    marks: list[marks.Mark]
+    warnings: list[Notice]
     attempts: Attempts
 
 
@@ -41,7 +41,7 @@ class Term:
 
     def __init__(self, plan: CourseFile, formats: Formats):
         self._plan, self._format = plan, formats
-        self._known: Dict[pathlib.Path, Optional[List[lateness.Spent]]] = {}
+        self._known: dict[pathlib.Path, list[lateness.Spent] | None] = {}
 
     def inputs(self, results: pathlib.Path) -> Inputs:
         return Inputs(results, self._plan, self._format).read()
@@ -71,7 +71,7 @@ class Term:
                       marks.mark_all(rows, policy),
                       warnings + chosen + more + repeated, submitted)
 
-    def penalties(self, results: pathlib.Path) -> List[lateness.Spent]:
+    def penalties(self, results: pathlib.Path) -> list[lateness.Spent]:
         """Of everyone who submitted. Trouble."""
         results = results.resolve()
         if results not in self._known:
@@ -87,7 +87,7 @@ class Term:
                           "the labs that were due before")
         return found
 
-    def _derive(self, results: pathlib.Path) -> List[lateness.Spent]:
+    def _derive(self, results: pathlib.Path) -> list[lateness.Spent]:
         folders = sorted((results / store.STUDENTS).iterdir())
         own = pending.with_pending(results, store.read_all_meta(results))
         if not own:  # an archive that has only the grades
@@ -119,7 +119,7 @@ class Term:
         return spent
 
     def attempts(self, inputs: Inputs, own: Sequence[Graded],
-                 labs: Sequence[str]) -> Tuple[Attempts, List[Notice]]:
+                 labs: Sequence[str]) -> tuple[Attempts, list[Notice]]:
         """The submissions need not be graded yet. Trouble."""
         teams, warnings = everyone(inputs, own, labs)
         late = self._policy(inputs, teams, labs, warnings)
@@ -127,8 +127,8 @@ class Term:
                         inputs.overrides), warnings
 
     def _policy(self, inputs: Inputs, teams: Sequence[partners.Team],
-                labs: Sequence[str], warnings: List[Notice]
-                ) -> Optional[lateness.Late]:
+                labs: Sequence[str], warnings: list[Notice]
+                ) -> lateness.Late | None:
         """A lab's late policy, with the free days used before it. Trouble."""
         results = inputs.results
         late = _late(results, inputs, labs, warnings)
@@ -174,7 +174,7 @@ def _locate(inputs: Inputs, name: str) -> pathlib.Path:
 
 
 def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
-          warnings: List[Notice]) -> Optional[lateness.Late]:
+          warnings: list[Notice]) -> lateness.Late | None:
     """The course file's policy with what the late files add. A late file with
     a deadline replaces the course file's policy, as any option does."""
     plan = inputs.plan

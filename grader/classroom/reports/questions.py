@@ -6,7 +6,7 @@ from __future__ import annotations
 import contextlib
 import pathlib
 import re
-from typing import List, NamedTuple, Optional
+from typing import NamedTuple
 
 from basics import on_disk
 from conclave.common.failure import GraderError
@@ -36,7 +36,7 @@ class _Announced(NamedTuple):
     model_answers: pathlib.Path
 
 
-def _announced(told: Class) -> List[_Announced]:
+def _announced(told: Class) -> list[_Announced]:
     """The graded deadlines of the labs that have questions."""
     itinerary = Itinerary(steps.ROOT, told.inputs.plan)
     found = []
@@ -60,7 +60,7 @@ def table_path(told: Class) -> pathlib.Path:
     return told.inputs.results / store.ANSWERS / manual.TEMPLATE
 
 
-def without_points(told: Class) -> List[Graded]:
+def without_points(told: Class) -> list[Graded]:
     """The submitters for whom no imported table has points of their own."""
     column = told.policy.manual.get(_COLUMN)
     return [row for row in told.rows if not row.upload.absent
@@ -76,7 +76,7 @@ def is_incomplete(told: Class) -> bool:
         and told.is_open("pending")
 
 
-def warnings(told: Class, is_publishing: bool) -> List[Notice]:
+def warnings(told: Class, is_publishing: bool) -> list[Notice]:
     """These are only warnings, because importing or scaling the table unasked
     would change a running course's grades."""
     columns = told.policy.manual
@@ -112,7 +112,7 @@ def warnings(told: Class, is_publishing: bool) -> List[Notice]:
     return found
 
 
-def _table_maximum(told: Class) -> Optional[float]:
+def _table_maximum(told: Class) -> float | None:
     if _COLUMN in told.policy.manual:
         return told.policy.manual[_COLUMN].most
     with contextlib.suppress(Trouble):
@@ -139,7 +139,7 @@ def write_table(told: Class) -> int:
     return points
 
 
-def rubrics(told: Class) -> List[str]:
+def rubrics(told: Class) -> list[str]:
     """Says where each deadline's rubrics are, and how their points convert."""
     lines = []
     for deadline, points, path in _announced(told):

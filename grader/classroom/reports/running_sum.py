@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import List, Mapping, NamedTuple
+from typing import Mapping, NamedTuple
 
 from adapters import shown
 
@@ -19,7 +19,7 @@ class Gradebooks(NamedTuple):
     cells: Mapping[str, str] = {}     # by student
 
 
-def lines(mark: Mark, gradebooks: Gradebooks) -> List[str]:
+def lines(mark: Mark, gradebooks: Gradebooks) -> list[str]:
     rows = [("Points", "Total", "")]
     total = 0.0
     for text, points in mark.items:

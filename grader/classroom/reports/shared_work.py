@@ -12,7 +12,7 @@ import dataclasses
 import functools
 import pathlib
 import tempfile
-from typing import Dict, Iterator, List, Set, Tuple
+from typing import Iterator
 
 from ..marks import marks
 from ..marks.manual import Manual
@@ -36,7 +36,7 @@ class SharedWork:
     def __init__(self, told: Class):
         self._told = told
         self._places = {row.student: at for at, row in enumerate(told.rows)}
-        self._teams: Dict[str, List[Graded]] = collections.defaultdict(list)
+        self._teams: dict[str, list[Graded]] = collections.defaultdict(list)
         for row in (*told.rows, *told.dropped):
             self._teams[submitter(row)].append(row)
 
@@ -48,7 +48,7 @@ class SharedWork:
         return any(member.standing.shared_by and not member.person.submission
                    for member in self._teams[submitter(row)])
 
-    def _members(self, row: Graded) -> Set[str]:
+    def _members(self, row: Graded) -> set[str]:
         names = {*row.person.partners, *(
             member.student for member in self._teams[submitter(row)])}
         return names & self._places.keys()
@@ -78,7 +78,7 @@ class SharedWork:
             self._marker.rows[self._places[row.student]],
             dataclasses.replace(self._policy, manual=self._team_points(row)))
 
-    def _team_points(self, row: Graded) -> Dict[str, Manual]:
+    def _team_points(self, row: Graded) -> dict[str, Manual]:
         """The [team] columns in which all members have the same points, with
         the comment if they all have that too."""
         found = {}
@@ -93,7 +93,7 @@ class SharedWork:
         return found
 
     @contextlib.contextmanager
-    def written(self, row: Graded) -> Iterator[Tuple[Graded, Mark]]:
+    def written(self, row: Graded) -> Iterator[tuple[Graded, Mark]]:
         """The work as a student would be, with a temporary for-student/."""
         mark = self._mark(row)
         with tempfile.TemporaryDirectory(prefix="cv-class-") as name:

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
-from typing import Dict, List
 
 from basics import on_disk
 from basics.atomic import replace_file
@@ -21,7 +20,7 @@ from . import questions
 from .standing import Class
 
 
-def prepare(told: Class) -> Dict[str, pathlib.Path]:
+def prepare(told: Class) -> dict[str, pathlib.Path]:
     """Returns the tables that still need entries, by their options."""
     tables = {}
     times = told.inputs.results / store._LATE_TIMES
@@ -50,7 +49,7 @@ def _add_late_students(path: pathlib.Path, told: Class) -> None:
         if row.student in uploaders})
 
 
-def _add_rows(path: pathlib.Path, told: Class, rows: Dict[str, Graded]
+def _add_rows(path: pathlib.Path, told: Class, rows: dict[str, Graded]
               ) -> None:
     """Appends the students whom a table lacks. `rows` has them by their id."""
     try:
@@ -68,7 +67,7 @@ def _add_rows(path: pathlib.Path, told: Class, rows: Dict[str, Graded]
     for key, row in rows.items():
         name = identity.real_name(row)
         values = {columns.NAME: name, columns.ID: key}
-        cells: List[object] = [values.pop(role, None) for role in roster.roles]
+        cells: list[object] = [values.pop(role, None) for role in roster.roles]
         written = key if columns.ID in roster.roles else name
         if any(cells) and not listed & {row.student, written}:
             added += sheet.line(cells, table.comma)

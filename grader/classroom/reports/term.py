@@ -15,7 +15,7 @@ from __future__ import annotations
 import itertools
 import pathlib
 from dataclasses import dataclass, field, replace
-from typing import Dict, FrozenSet, List, Optional, Sequence, Set, Tuple
+from typing import Sequence
 
 from basics import on_disk
 from conclave.common.calendars import plain
@@ -34,7 +34,7 @@ from .inputs import Inputs
 from .standing import Class
 
 _IN_DOUBT = "in doubt"
-Lab = Tuple[pathlib.Path, float]  # a results directory and its weight
+Lab = tuple[pathlib.Path, float]  # a results directory and its weight
 
 
 @dataclass
@@ -43,9 +43,9 @@ class _Row:
 
     who: Graded  # with the names and ids from all labs so far
     # Percent by lab; None if the student is excused.
-    shares: Dict[int, Optional[float]] = field(default_factory=dict)
-    students: Dict[int, str] = field(default_factory=dict)  # the lab's names
-    withheld: Dict[int, str] = field(default_factory=dict)  # what stands there
+    shares: dict[int, float | None] = field(default_factory=dict)
+    students: dict[int, str] = field(default_factory=dict)  # the lab's names
+    withheld: dict[int, str] = field(default_factory=dict)  # what stands there
 
 
 def check(labs: Sequence[Lab], drop: int, out: pathlib.Path) -> None:
@@ -65,10 +65,10 @@ class Table:
 
     def __init__(self, labs: Sequence[Lab], classes: Sequence[Class]):
         self._labs, self._comma = labs, classes[0].comma
-        self._rows: List[_Row] = []
-        self.warnings: List[Notice] = []
-        self._doubts: Dict[Notice, Tuple[int, List[_Row]]] = {}  # lab, rows
-        seen: Dict[FrozenSet[str], pathlib.Path] = {}
+        self._rows: list[_Row] = []
+        self.warnings: list[Notice] = []
+        self._doubts: dict[Notice, tuple[int, list[_Row]]] = {}  # lab, rows
+        seen: dict[frozenset[str], pathlib.Path] = {}
         for at, ((results, _), told) in enumerate(zip(labs, classes)):
             _enter(at, told, self._rows, results.name)
             runs = frozenset(one.upload.request for one in told.rows
@@ -87,12 +87,12 @@ class Table:
                     results.name,
                     identity.named(*(row.who for row in lacking))))
 
-    def _warn(self, at: int, rows: List[_Row], warning: Notice) -> None:
+    def _warn(self, at: int, rows: list[_Row], warning: Notice) -> None:
         self.warnings.append(warning)
         self._doubts[warning] = at, rows
 
-    def leave_out(self, doubted: Sequence[Set[str]], warnings: Sequence[Notice]
-                  ) -> List[str]:
+    def leave_out(self, doubted: Sequence[set[str]], warnings: Sequence[Notice]
+                  ) -> list[str]:
         """Withholds each lab's doubted grades, and those that the table's open
         warnings concern. Returns the students."""
         for warning in causes(warnings):
@@ -111,7 +111,7 @@ class Table:
 
 
 def labs_of(words: Sequence[str], plan: CourseFile
-            ) -> Tuple[List[Lab], List[Notice]]:
+            ) -> tuple[list[Lab], list[Notice]]:
     """The labs of the table, and warnings. Trouble."""
     return ([_lab(word) for word in words], []) if words else _planned(plan)
 
@@ -135,10 +135,10 @@ def read(results: pathlib.Path, plan: CourseFile,
 
 
 def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
-           ) -> List[List[object]]:
+           ) -> list[list[object]]:
     weights = [weight for _, weight in labs]
     first, *others = across_labs.id_columns([row.who for row in rows])
-    table: List[List[object]] = [
+    table: list[list[object]] = [
         ["name", "id", *(results.name for results, _ in labs), "dropped",
          "total, %", *(heading for heading, _ in others)],
         ["weight", "", *weights, "", "", *[""] * len(others)]]
@@ -146,7 +146,7 @@ def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
         shares = [row.shares.get(at, 0.0) for at in range(len(labs))]
         counted = {at: share for at, share in enumerate(shares)
                    if share is not None}
-        dropped: List[int] = []
+        dropped: list[int] = []
         total: object = min(row.withheld.values(), default=EXCUSED)
         if counted and not row.withheld:
             dropped = _dropped(counted, weights, drop)
@@ -160,7 +160,7 @@ def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
     return table
 
 
-def _planned(plan: CourseFile) -> Tuple[List[Lab], List[Notice]]:
+def _planned(plan: CourseFile) -> tuple[list[Lab], list[Notice]]:
     done = [one for one in plan.sections.values()
             if on_disk.is_dir(one.results / store.STUDENTS)]
     if not done:
@@ -194,7 +194,7 @@ def _lab(word: str) -> Lab:
     return pathlib.Path(name).resolve(), weight
 
 
-def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
+def _enter(at: int, told: Class, rows: list[_Row], name: str) -> None:
     """Puts each grade of one lab into its student's row."""
     same, doubts = across_labs.pair(told.rows, [row.who for row in rows],
                                     "an earlier lab")
@@ -223,8 +223,8 @@ def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
             if mark.max_score else 0.0
 
 
-def _dropped(shares: Dict[int, float], weights: Sequence[float], drop: int
-             ) -> List[int]:
+def _dropped(shares: dict[int, float], weights: Sequence[float], drop: int
+             ) -> list[int]:
     """The labs without which the total is highest. One lab always stays."""
     _, dropped = max((_total(shares, weights, some), some) for some in
                      itertools.combinations(shares,
@@ -232,7 +232,7 @@ def _dropped(shares: Dict[int, float], weights: Sequence[float], drop: int
     return list(dropped)
 
 
-def _total(shares: Dict[int, float], weights: Sequence[float],
+def _total(shares: dict[int, float], weights: Sequence[float],
            dropped: Sequence[int]) -> float:
     counted = [at for at in shares if at not in dropped]
     return round(sum(shares[at] * weights[at] for at in counted)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import pathlib
 import statistics
-from typing import Dict, List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 from basics import on_disk
 from basics.lab_names import name_of
@@ -30,7 +30,7 @@ class Hours(NamedTuple):
     estimate: str  # the kit's; "" if it has none
 
 
-def _all_files(row: Graded) -> Dict[str, pathlib.Path]:
+def _all_files(row: Graded) -> dict[str, pathlib.Path]:
     """By the names in intake/written_work.py."""
     found = {}
     for top in row.standing.written_work or [
@@ -40,13 +40,13 @@ def _all_files(row: Graded) -> Dict[str, pathlib.Path]:
     return found
 
 
-def files_of(row: Graded) -> Dict[str, pathlib.Path]:
+def files_of(row: Graded) -> dict[str, pathlib.Path]:
     """The answers, such as "1-rpc.md", and documents: "1-rpc/DESIGN.md"."""
     return {name: path for name, path in sorted(_all_files(row).items())
             if not name.endswith(HOURS)}
 
 
-def by_submission(rows: Sequence[Graded]) -> Dict[str, pathlib.Path]:
+def by_submission(rows: Sequence[Graded]) -> dict[str, pathlib.Path]:
     """The files for RESULTS/answers/, by their paths there."""
     found = {}
     for row in rows:
@@ -60,7 +60,7 @@ def by_submission(rows: Sequence[Graded]) -> Dict[str, pathlib.Path]:
     return found
 
 
-def other_answers(rows: Sequence[Graded]) -> List[str]:
+def other_answers(rows: Sequence[Graded]) -> list[str]:
     """A line on the PDF and Word files that may have answers, if any."""
     files = by_submission(rows)
     names = [f"{store.ANSWERS}/{name}" for name, path in files.items()
@@ -70,11 +70,11 @@ def other_answers(rows: Sequence[Graded]) -> List[str]:
             + ", ".join(names)] if names else []
 
 
-def hours(rows: Sequence[Graded], plan: CourseFile) -> List[Hours]:
+def hours(rows: Sequence[Graded], plan: CourseFile) -> list[Hours]:
     """For each lab with enough answers. A team's answer counts once."""
     paths = {path: name_of(path.stem) for row in rows
              for name, path in _all_files(row).items() if name.endswith(HOURS)}
-    by_lab: Dict[str, List[float]] = {}
+    by_lab: dict[str, list[float]] = {}
     for path, lab in paths.items():
         value = hours_spent.hours(path.read_text("utf-8", "replace"))
         if value is not None:

@@ -6,7 +6,7 @@ of earlier downloads, and marks/selection.py decides which one counts.
 
 from __future__ import annotations
 
-from typing import Any, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, NamedTuple, Sequence
 
 # Where an attempt's files are, and what its id is then.
 DOWNLOAD = "download"  # the newest upload; its file names, joined by "/"
@@ -22,16 +22,16 @@ class Attempt(NamedTuple):
 
     kind: str
     id: str                # for a commit, "" if the clone lacks it
-    when: Optional[str]    # ISO; "" if unknown; None: the student's last time
+    when: str | None    # ISO; "" if unknown; None: the student's last time
     is_late: bool = False  # Canvas's flag
-    authors: Tuple[str, ...] = ()  # who submitted it together
+    authors: tuple[str, ...] = ()  # who submitted it together
     name: str = ""         # on the platform, if that identifies the attempt
     version: int = 0       # orders one student's attempts; 0 if unknown
     serial: int = 0        # orders the attempts of the class; 0 if unknown
     home: str = ""         # the directory in students/ that it came with
-    digests: Tuple[str, ...] = ()   # Attempts that share one are identical.
-    last_of: Tuple[str, ...] = ()   # the authors whose last upload it is
-    listed_for: Tuple[str, ...] = ()  # those whom the last download gives it
+    digests: tuple[str, ...] = ()   # Attempts that share one are identical.
+    last_of: tuple[str, ...] = ()   # the authors whose last upload it is
+    listed_for: tuple[str, ...] = ()  # those whom the last download gives it
     is_punctual: bool = False       # Canvas says so, but gives no time.
     has_work: bool = True           # False if refused, or only starter code
     without_code: str = ""          # if inspection found that: its key there
@@ -46,7 +46,7 @@ class Attempt(NamedTuple):
         """Whether the last download mentions it."""
         return bool(self.listed_for)
 
-    def as_json(self) -> List[Any]:
+    def as_json(self) -> list[Any]:
         """Without the optional fields at the end that have their default."""
         values, defaults = list(self), Attempt("", "", "")
         while len(values) > 4 and values[-1] == defaults[len(values) - 1]:
@@ -55,6 +55,6 @@ class Attempt(NamedTuple):
 
     @classmethod
     def from_json(cls, values: Sequence[Any]) -> Attempt:
-        fields: List[Any] = [tuple(value) if isinstance(value, list) else value
+        fields: list[Any] = [tuple(value) if isinstance(value, list) else value
                              for value in values]
         return cls(*fields)

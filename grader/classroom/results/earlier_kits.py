@@ -12,7 +12,7 @@ import contextlib
 import csv
 import io
 import pathlib
-from typing import Any, Dict, Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Any, Iterator, NamedTuple, Sequence
 
 from basics import on_disk
 from conclave.course import released, scoring
@@ -24,8 +24,8 @@ from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 from . import store
 
-Json = Dict[str, Any]
-Rows = List[List[object]]
+Json = dict[str, Any]
+Rows = list[list[object]]
 _PEOPLE, _MANUAL = "people.json", "manual.json"
 _COPYING_KITS = ("1.0", "1.1", "1.2", "1.3", "1.4")
 _CANVAS_IDS = ("SIS Login ID", "SIS User ID", "Integration ID")
@@ -60,7 +60,7 @@ def convert(results: pathlib.Path) -> None:
 def _convert_tables(results: pathlib.Path) -> None:
     """Kits up to 1.4 stored the rows of rosters and of manual points. Each
     table becomes an input file of which only the copy is left."""
-    tables: List[_Table] = []
+    tables: list[_Table] = []
     for name, read, option in ((_PEOPLE, _rosters, "--roster"),
                                (_MANUAL, _points, "--manual")):
         try:
@@ -116,7 +116,7 @@ def _ids(person: Json) -> Json:
         zip(("id", "login", "email", "account"), person.get("ids", ())))
 
 
-def _id_headings(people: Sequence[Json]) -> List[str]:
+def _id_headings(people: Sequence[Json]) -> list[str]:
     return list(dict.fromkeys(key for row in people for key in _ids(row)))
 
 
@@ -168,7 +168,7 @@ def _moodle(people: Sequence[Json]) -> Rows:
 def _points(columns: Any) -> Iterator[_Table]:
     """Where two files have a student's points, the later one counted."""
     columns = columns or []
-    files: Dict[str, List[Json]] = {}
+    files: dict[str, list[Json]] = {}
     for at, column in enumerate(columns):
         later = [row for other in columns[at + 1:] for row in other["rows"]
                  if other["name"].lower() == column["name"].lower()
@@ -181,7 +181,7 @@ def _points(columns: Any) -> Iterator[_Table]:
 
 
 def _points_rows(columns: Sequence[Json]) -> Rows:
-    lines: Dict[Tuple[int, str], Json] = {}
+    lines: dict[tuple[int, str], Json] = {}
     for column in columns:
         heading = f"{column['name']} ({column['most']:g})"
         for row in column["rows"]:
@@ -236,7 +236,7 @@ def has_copied_inputs(results: pathlib.Path) -> bool:
         for graded in store.each(results))
 
 
-def about_packages(graded: Sequence[store.Graded]) -> List[Notice]:
+def about_packages(graded: Sequence[store.Graded]) -> list[Notice]:
     """Names the students who are graded by a rule that their package lacks."""
     names = [student.student for student in graded if _was_not_told(student)]
     listed = ", ".join(names[:_MAX_NAMES])

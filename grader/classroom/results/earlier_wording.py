@@ -7,12 +7,12 @@ This is the only code that reads the kit's own wording.
 from __future__ import annotations
 
 import re
-from typing import Any, Dict, List, Mapping
+from typing import Any, Mapping
 
 from ..common.notice import from_text
 from .records import SEPARATOR, UNTOUCHED, Item, Note, Points
 
-Json = Dict[str, Any]
+Json = dict[str, Any]
 _STARTER_CODE = "is unchanged from the starter code"
 _COSTS = re.compile(
     r"is as it was handed out: |is damaged|; it was (left out|ignored)$|"
@@ -43,7 +43,7 @@ def completed(meta: Mapping[str, Any]) -> Json:
     return found
 
 
-def notes_of(data: Mapping[str, Any]) -> List[Note]:
+def notes_of(data: Mapping[str, Any]) -> list[Note]:
     """The "file_notes" of a meta.json or a result.json."""
     if "file_notes" in data:
         return [Note(**note) for note in data["file_notes"]]
@@ -84,7 +84,7 @@ def _options(line: str) -> Json:
     return found
 
 
-def ignored(listed: Mapping[str, Any]) -> List[Json]:
+def ignored(listed: Mapping[str, Any]) -> list[Json]:
     """class.json's warnings about the download, as in Notice.as_json()."""
     found = list(listed.get("ignored", ()))
     for text in listed.get("refused", ()):

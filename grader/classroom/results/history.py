@@ -10,7 +10,6 @@ from __future__ import annotations
 import pathlib
 import shutil
 from dataclasses import dataclass, field
-from typing import Dict, List, Optional
 
 from basics import on_disk, privacy
 
@@ -28,20 +27,20 @@ class Record:
     submission: str  # those file names, which have the platform's ids
     is_late: bool    # Canvas's flag
     # Each time that was given for it, the newest last. "" stands for none.
-    times: List[str] = field(default_factory=list)
+    times: list[str] = field(default_factory=list)
     is_timed_by_moodle: bool = False
     # For marks/repeats.py:
     content: str = ""             # a digest of only the code and the answers
-    source: Optional[str] = None  # of the last time
+    source: str | None = None  # of the last time
     # The times of earlier uploads of these files, each with its source.
-    repeats: Dict[str, str] = field(default_factory=dict)
+    repeats: dict[str, str] = field(default_factory=dict)
     # As in attempt.py:
-    authors: List[str] = field(default_factory=list)  # of a platform's group
+    authors: list[str] = field(default_factory=list)  # of a platform's group
     version: int = 0
     serial: int = 0
 
 
-History = Dict[str, List[Record]]  # by student, the last graded one last
+History = dict[str, list[Record]]  # by student, the last graded one last
 
 
 def read(results: pathlib.Path) -> History:

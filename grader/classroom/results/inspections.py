@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import pathlib
-from typing import Any, Dict, List, Set
+from typing import Any
 
 from basics import on_disk
 
@@ -18,19 +18,19 @@ _NAME = "inspected.json"
 _WRITTEN = "written-"
 
 
-def read(results: pathlib.Path, settings: Any) -> Dict[str, bool]:
+def read(results: pathlib.Path, settings: Any) -> dict[str, bool]:
     """Whether each upload has code. Other settings need a new inspection."""
     data = store.read_json(results / _NAME) or {}
     return dict(data["has_code"]) if data.get("settings") == settings else {}
 
 
-def write(results: pathlib.Path, settings: Any, has_code: Dict[str, bool]
+def write(results: pathlib.Path, settings: Any, has_code: dict[str, bool]
           ) -> None:
     store.write_json(results / _NAME,
                      {"settings": settings, "has_code": has_code})
 
 
-def without_code(results: pathlib.Path) -> Set[str]:
+def without_code(results: pathlib.Path) -> set[str]:
     data = store.read_json(results / _NAME) or {}
     return {key for key, has_code in data.get("has_code", {}).items()
             if not has_code}
@@ -43,7 +43,7 @@ def written_work(results: pathlib.Path, student: str, key: str
 
 
 def all_written_work(results: pathlib.Path, student: str
-                     ) -> List[pathlib.Path]:
+                     ) -> list[pathlib.Path]:
     """The oldest first."""
     saved = on_disk.children(results / store.REPLACED / student)
     return sorted((path for path in saved if path.name.startswith(_WRITTEN)),

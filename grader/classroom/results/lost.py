@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import re
 import shlex
-from typing import List
 
 from adapters.shown import NOT_BUILT, NOT_RUN, PASSED
 from conclave.course import causes
@@ -40,7 +39,7 @@ def text(one: Graded) -> str:
     """lost.txt; "" if nothing was lost."""
     here = one.code
     there = str(one.result.get("submission", ""))
-    lines: List[str] = []
+    lines: list[str] = []
     points = 0.0
     violating = {name for lab in one.labs
                  for names in deduction_of(lab).violated.values()

@@ -13,7 +13,7 @@ import contextlib
 import hashlib
 import json
 import pathlib
-from typing import Any, Callable, Dict, Iterator
+from typing import Any, Callable, Iterator
 
 from ..common.trouble import Trouble
 from . import store
@@ -31,10 +31,10 @@ def digest(key: object) -> str:
 
 @contextlib.contextmanager
 def kept_in(path: pathlib.Path, basis: object = "") -> Iterator[Remember]:
-    stored: Dict[str, Any] = {}
+    stored: dict[str, Any] = {}
     with contextlib.suppress(Trouble):
         stored = store.read_json(path) or {}
-    used: Dict[str, Any] = {}
+    used: dict[str, Any] = {}
     start = digest(basis)
 
     def remember(key: object, compute: Callable[[], Any]) -> Any:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import pathlib
 import secrets
-from typing import Optional
 
 from basics import on_disk
 
@@ -16,12 +15,12 @@ from ..common.trouble import Trouble
 from . import owner, store
 
 
-def find(results: pathlib.Path) -> Optional[pathlib.Path]:
+def find(results: pathlib.Path) -> pathlib.Path | None:
     path = results / store.OWN_SECRET
     return path if on_disk.is_file(path) else None
 
 
-def create_if_new(results: pathlib.Path) -> Optional[pathlib.Path]:
+def create_if_new(results: pathlib.Path) -> pathlib.Path | None:
     """Parts that start together get the same secret. Raises Trouble."""
     path = results / store.OWN_SECRET
     store.create(results)

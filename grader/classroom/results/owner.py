@@ -7,7 +7,7 @@ them, wherever they are moved.
 from __future__ import annotations
 
 import pathlib
-from typing import Iterator, List, Optional, Sequence
+from typing import Iterator, Sequence
 
 from basics import on_disk
 from conclave.course.course_file import Assignment, CourseFile
@@ -17,7 +17,7 @@ from . import pending, store
 from .records import RunOptions
 
 
-def latest(results: pathlib.Path) -> Optional[store.Graded]:
+def latest(results: pathlib.Path) -> store.Graded | None:
     """The newest result in which tests ran."""
     paths = sorted(store.of_students(results, store.RESULT),
                    key=_written, reverse=True)
@@ -35,7 +35,7 @@ def _written(path: pathlib.Path) -> float:
         return 0.0
 
 
-def labs_of(results: pathlib.Path) -> List[str]:
+def labs_of(results: pathlib.Path) -> list[str]:
     one = latest(results)
     return [lab["name"] for lab in one.labs] if one else []
 
@@ -47,14 +47,14 @@ def is_of_course(results: pathlib.Path, plan: CourseFile) -> bool:
         or not course and bool(labs_planned(results, plan))
 
 
-def planned(results: pathlib.Path, plan: CourseFile) -> List[Assignment]:
+def planned(results: pathlib.Path, plan: CourseFile) -> list[Assignment]:
     """The sections of the course file that name this directory."""
     home = results.resolve()
     return [section for section in plan.sections.values()
             if section.results.resolve() == home]
 
 
-def labs_planned(results: pathlib.Path, plan: CourseFile) -> List[str]:
+def labs_planned(results: pathlib.Path, plan: CourseFile) -> list[str]:
     return [section.name for section in planned(results, plan)]
 
 

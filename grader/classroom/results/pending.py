@@ -10,14 +10,14 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Any, Dict, List, Sequence
+from typing import Any, Sequence
 
 from ..common.notice import Reason
 from . import store
 from .store import Graded
 
 
-def listed(results: pathlib.Path) -> Dict[str, Any]:
+def listed(results: pathlib.Path) -> dict[str, Any]:
     """class.json; empty if students were only graded one by one."""
     return dict(store.read_json(results / store.CLASS) or {})
 
@@ -46,7 +46,7 @@ def expect_one(results: pathlib.Path, row: Graded) -> None:
 
 
 def with_pending(results: pathlib.Path, graded: Sequence[Graded]
-                 ) -> List[Graded]:
+                 ) -> list[Graded]:
     """Adds a row for each missing result, and gives the reason in every row
     that has no usable result."""
     data = listed(results)

@@ -6,7 +6,6 @@ pass such a test the next time.
 
 from __future__ import annotations
 
-from typing import Optional
 
 from adapters.shown import NOT_BUILT, PASSED, Result, Test
 from conclave.course import scoring
@@ -32,7 +31,7 @@ def _as_simulated(test: Test) -> Test:
     return {**test, "status": status, "held": status != PASSED}
 
 
-def sentence(result: Result) -> Optional[str]:
+def sentence(result: Result) -> str | None:
     """What the grader's score lacks because of such tests, if anything."""
     points = 0.0
     names = []

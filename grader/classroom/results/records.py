@@ -9,8 +9,7 @@ from __future__ import annotations
 import dataclasses
 import pathlib
 from dataclasses import dataclass, field
-from typing import (Any, Dict, Mapping, NamedTuple, Optional, Sequence, Type,
-                    TypeVar)
+from typing import Any, Mapping, NamedTuple, Sequence, TypeVar
 
 from ..common.notice import Reason
 from .attempt import COMMIT, Attempt
@@ -57,8 +56,8 @@ class RunOptions(NamedTuple):
     labs: Sequence[str] = ()  # none: all
     world: str = "both"
     only: Sequence[str] = ()
-    seeds: Optional[int] = None
-    seed: Optional[int] = None
+    seeds: int | None = None
+    seed: int | None = None
     secret: str = ""
     own_secret: str = ""      # that of the results directory
     published: str = ""       # seeds
@@ -100,7 +99,7 @@ class Person:
     shared_number: str = ""      # one that another student has typed too
     id_columns: Mapping[str, str] = field(default_factory=dict)  # by heading
     has_roster_id: bool = False
-    platform: Optional[str] = None  # see identity.platform_of()
+    platform: str | None = None  # see identity.platform_of()
     submission: str = ""         # the name of the own upload
     paths: Sequence[str] = ()    # and its files
     group_paths: Sequence[str] = ()  # of the upload of a Moodle group
@@ -118,8 +117,8 @@ class Person:
 class Upload:
     """What the download says, and what rosters add to it."""
 
-    digest: Optional[str] = None   # of the files; stored as "upload"
-    request: Optional[str] = None  # the same, with the kit and the options
+    digest: str | None = None   # of the files; stored as "upload"
+    request: str | None = None  # the same, with the kit and the options
     when: str = ""
     when_from: str = ""            # the roster that has the time
     when_kind: str = ""            # and that roster's platform
@@ -128,9 +127,9 @@ class Upload:
     moodle_status: str = ""
     version: int = 0               # as in an Attempt
     serial: int = 0
-    attempt: Optional[Attempt] = None   # that was graded, if not the last
+    attempt: Attempt | None = None   # that was graded, if not the last
     offered: Sequence[Attempt] = ()     # the other attempts
-    has_history: Optional[bool] = None  # whether those are all
+    has_history: bool | None = None  # whether those are all
     attempt_times: Mapping[str, str] = field(default_factory=dict)
     clone: Mapping[str, Any] = field(default_factory=dict)  # platforms.py
     is_given: bool = False         # by the staff; see given.py
@@ -147,7 +146,7 @@ class Grading:
     """How the files were graded."""
 
     sha256: str = ""               # of all files
-    content: Optional[str] = None  # a digest of the code and the graded texts
+    content: str | None = None  # a digest of the code and the graded texts
     earlier_contents: Mapping[str, str] = field(default_factory=dict)
     key: str = ""     # a digest of all files, the tools and the options
     work: str = ""    # the same with only the graded labs
@@ -166,7 +165,7 @@ class Grading:
     score: float = 0.0
     max_score: float = 0.0
     finished: bool = False
-    step: Optional[str] = None     # only with --steps
+    step: str | None = None     # only with --steps
     refused: str = ""              # why the upload is unusable
     refused_for: str = ""          # the same without advice
     trouble: str = ""              # why it has no result
@@ -177,7 +176,7 @@ class Grading:
     provisional: Mapping[str, str] = field(default_factory=dict)
     tried_twice: Sequence[str] = ()
 
-    def as_json(self) -> Dict[str, Any]:
+    def as_json(self) -> dict[str, Any]:
         found = {**vars(self), "run": self.run._asdict(),
                  "file_notes": [note._asdict() for note in self.file_notes],
                  "look": list(self.provisional.values())}
@@ -189,29 +188,29 @@ class Grading:
 class Standing:
     """What a report derives from the whole class. It is never stored."""
 
-    pending: Optional[Reason] = None  # why the row has no usable result
+    pending: Reason | None = None  # why the row has no usable result
     is_gone: bool = False             # from the last download
     team: str = ""         # its first member, if it has no upload
     shared_by: str = ""    # the member whose upload counts, if it is another
     with_name: str = ""    # that member's name
-    with_platform: Optional[str] = None
+    with_platform: str | None = None
     has_upload: bool = False  # besides that member's
     has_listed_team: bool = False
     is_platforms_team: bool = False
     team_reason: str = ""  # why that upload counts
     reason: str = ""       # why this attempt counts
     selected: str = ""     # the attempt that an override selects
-    counted_time: Optional[str] = None  # if there were several attempts
+    counted_time: str | None = None  # if there were several attempts
     needs_time: bool = False
     written_work: Sequence[pathlib.Path] = ()
 
 
-def from_json(kind: Type[_Record], data: Mapping[str, Any]) -> _Record:
+def from_json(kind: type[_Record], data: Mapping[str, Any]) -> _Record:
     return kind(**{name: data[name] for name in kind.__dataclass_fields__
                    if data.get(name) is not None})
 
 
-def as_json(person: Person, upload: Upload) -> Dict[str, Any]:
+def as_json(person: Person, upload: Upload) -> dict[str, Any]:
     defaults = {**vars(Person()), **vars(Upload())}
     found = {**vars(person), **vars(upload),
              "attempt": upload.attempt and upload.attempt.as_json(),
@@ -221,7 +220,7 @@ def as_json(person: Person, upload: Upload) -> Dict[str, Any]:
             if value != defaults[name] or name in _ALWAYS_STORED}
 
 
-def identity(person: Person) -> Dict[str, Any]:
+def identity(person: Person) -> dict[str, Any]:
     """For grade.json. The names from rosters have no fixed order."""
     return {name: value for name, value in dataclasses.asdict(person).items()
             if name != "names" and (

@@ -9,14 +9,14 @@ from __future__ import annotations
 
 import pathlib
 from dataclasses import replace
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 
 from adapters import shown
 
 from . import for_student, real_only, store
 from .store import Graded
 
-Test = Dict[str, Any]
+Test = dict[str, Any]
 _OF_A_TEST = ("name", "title", "part", "status", "score", "max_score",
               "hidden", "provisional", "stack", "held", "own", "safety",
               "violated", "world", "lacked", "paid_earlier", "pays_for",
@@ -25,9 +25,9 @@ _OF_A_LAB = ("name", "title", "score", "max_score", "safety", "counted")
 _OF_A_FAILURE = ("name", "title", "status", "observed", "hint")
 
 
-def read_all(results: pathlib.Path) -> List[Graded]:
+def read_all(results: pathlib.Path) -> list[Graded]:
     """Every student's summary, by name. Do not modify the test records."""
-    shared: Dict[Tuple[Any, ...], Test] = {}
+    shared: dict[tuple[Any, ...], Test] = {}
 
     def short(test: Test) -> Test:
         values = tuple(map(test.get, _OF_A_TEST))
@@ -50,18 +50,18 @@ def read_all(results: pathlib.Path) -> List[Graded]:
     return found
 
 
-def failed(one: Graded) -> List[Test]:
+def failed(one: Graded) -> list[Test]:
     """The tests that cost the student points."""
     return [test for _, test in one.tests()
             if test["score"] < test["max_score"]
             and test["status"] not in (shown.PASSED, shown.OURS)]
 
 
-def failed_public(one: Graded) -> List[Test]:
+def failed_public(one: Graded) -> list[Test]:
     return [test for test in failed(one) if not test.get("hidden")]
 
 
-def first_failure(one: Graded) -> Optional[Test]:
+def first_failure(one: Graded) -> Test | None:
     """The first public test that failed, as the student may see it."""
     first = next(iter(failed_public(one)), None)
     if first is None:
@@ -71,7 +71,7 @@ def first_failure(one: Graded) -> Optional[Test]:
         as_shown(one.full(), first["name"])
 
 
-def as_shown(result: Dict[str, Any], name: str) -> Test:
+def as_shown(result: dict[str, Any], name: str) -> Test:
     """A test as the student may see it. "for_staff" has what was observed
     even on an unreleased solution."""
     labs = [{"name": lab["name"], "supplied": lab.get("supplied"), **{

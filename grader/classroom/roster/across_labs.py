@@ -6,7 +6,7 @@ assignment, and a course may change platforms. Ids decide first, then names.
 
 from __future__ import annotations
 
-from typing import Dict, List, Sequence, Set, Tuple
+from typing import Sequence
 
 from ..common.notice import Names, Notice, notice
 from ..results.store import Graded
@@ -16,7 +16,7 @@ from .matching import id_shapes
 from .people import BRIGHTSPACE, CANVAS, MOODLE
 
 
-def lasting_ids(one: Graded) -> List[str]:
+def lasting_ids(one: Graded) -> list[str]:
     """The ids that stay the same throughout a term."""
     ids = [*ids_of(one), *canvas_ids(one)]
     if platform_of(one) == BRIGHTSPACE and number_of(one):
@@ -24,16 +24,16 @@ def lasting_ids(one: Graded) -> List[str]:
     return list(dict.fromkeys(ids))
 
 
-def canvas_ids(one: Graded) -> List[str]:
+def canvas_ids(one: Graded) -> list[str]:
     ids = [*one.person.numbers,
            number_of(one) if platform_of(one) == CANVAS else ""]
     return [key for key in ids if key]
 
 
-def id_columns(students: Sequence[Graded]) -> List[Tuple[str, Dict[int, str]]]:
+def id_columns(students: Sequence[Graded]) -> list[tuple[str, dict[int, str]]]:
     """A heading and its cells for each kind of id. The rosters' columns come
     first; any other id is sorted by its form."""
-    columns: Dict[str, Dict[int, str]] = {}
+    columns: dict[str, dict[int, str]] = {}
     for line, one in sorted(enumerate(students), key=lambda pair: (
             not pair[1].person.has_roster_id,
             -len(pair[1].person.id_columns))):
@@ -51,7 +51,7 @@ def id_columns(students: Sequence[Graded]) -> List[Tuple[str, Dict[int, str]]]:
                 while columns.setdefault(kind, {}).get(line, text) != text:
                     kind = f"other {kind}"
                 columns[kind][line] = text
-    found: List[Tuple[str, Dict[int, str]]] = []
+    found: list[tuple[str, dict[int, str]]] = []
     for heading, cells in columns.items():  # two rosters may name one id
         for other_heading, other in () if found else columns.items():
             if cells.items() < other.items():  # It has more students.
@@ -65,7 +65,7 @@ def id_columns(students: Sequence[Graded]) -> List[Tuple[str, Dict[int, str]]]:
 
 
 def lab_id_columns(students: Sequence[Graded]
-                   ) -> List[Tuple[str, Dict[int, str]]]:
+                   ) -> list[tuple[str, dict[int, str]]]:
     """The same for one lab. The column "id" comes first. It has the roster's
     ids, or without a roster the platform's numbers."""
     columns = id_columns(students)
@@ -78,7 +78,7 @@ def lab_id_columns(students: Sequence[Graded]
 
 
 def pair(these: Sequence[Graded], those: Sequence[Graded], where: str
-         ) -> Tuple[Dict[str, Graded], List[Notice]]:
+         ) -> tuple[dict[str, Graded], list[Notice]]:
     """Each of these students' row among those, and a message for each student
     who cannot be told apart. where names those."""
     index = Index()
@@ -89,7 +89,7 @@ def pair(these: Sequence[Graded], those: Sequence[Graded], where: str
     claimed = {at for found in by_id for at in found}
     candidates = [found or _by_name(one, those, index) - claimed
                   for one, found in zip(these, by_id)]
-    claims: Dict[int, int] = {}
+    claims: dict[int, int] = {}
     for at in (at for found in candidates for at in found):
         claims[at] = claims.get(at, 0) + 1
     same, doubts = {}, []
@@ -105,7 +105,7 @@ def pair(these: Sequence[Graded], those: Sequence[Graded], where: str
     return same, doubts
 
 
-def _by_name(one: Graded, those: Sequence[Graded], index: Index) -> Set[int]:
+def _by_name(one: Graded, those: Sequence[Graded], index: Index) -> set[int]:
     shapes = id_shapes(lasting_ids(one))
     found = {at for name in names_of(one) for at in index.by_name(name)}
     found |= index.by_id(one.student) if not platform_of(one) else set()

@@ -8,7 +8,7 @@ any column with --roster-column.
 from __future__ import annotations
 
 import re
-from typing import Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import Mapping, Sequence
 
 from conclave.common import times
 from conclave.common.calendars import plain
@@ -79,7 +79,7 @@ def role_of(heading: str) -> str:
 
 
 def find(sheet: Sheet, chosen: Mapping[str, str]
-         ) -> Tuple[int, List[str], List[Notice]]:
+         ) -> tuple[int, list[str], list[Notice]]:
     """The header's row, each column's role, and warnings. chosen maps headings
     to the roles that the instructor gave them. Trouble."""
     chosen = {letters(heading): role for heading, role in chosen.items()}
@@ -126,9 +126,9 @@ def find(sheet: Sheet, chosen: Mapping[str, str]
         list(filter(None, warnings))
 
 
-def _header(sheet: Sheet, chosen: Mapping[str, str]) -> Optional[int]:
+def _header(sheet: Sheet, chosen: Mapping[str, str]) -> int | None:
     """The row that looks most like a header. Titles may be above it."""
-    scores: Dict[int, Tuple[bool, int]] = {}
+    scores: dict[int, tuple[bool, int]] = {}
     rows = [row.values for row in sheet.rows[:_HEADER_ROWS]]
     width = max(sum(map(bool, row)) for row in rows)
     for at, row in enumerate(rows):
@@ -141,7 +141,7 @@ def _header(sheet: Sheet, chosen: Mapping[str, str]) -> Optional[int]:
 
 
 def _check_times(sheet: Sheet, headings: Sequence[str], roles: Sequence[str],
-                 cells: Sequence[List[str]]) -> None:
+                 cells: Sequence[list[str]]) -> None:
     """A time is one column, or a date column and a time-of-day column."""
     for role in (SUBMITTED, EXTENSION):
         dates = [headings[at] for at, one in enumerate(roles) if one == role
@@ -153,7 +153,7 @@ def _check_times(sheet: Sheet, headings: Sequence[str], roles: Sequence[str],
 
 
 def _warning(sheet: Sheet, heading: str, roles: Sequence[str], role: str,
-             cells: Sequence[str]) -> Optional[Notice]:
+             cells: Sequence[str]) -> Notice | None:
     """For a column that could change a grade if it was misunderstood."""
     start = notice("column", "{}: column '{}'", sheet.path.name, heading)
     if role == SUBMITTED and letters(heading) in _VAGUE and cells and \

@@ -6,18 +6,18 @@ keep the shared work. Reports leave them out.
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, List, Sequence
+from typing import Any, Iterable, Sequence
 
 from ..results.store import Graded
 from .identity import Index
 from .matching import match
 from .people import PLAIN, Person, Roster
 
-Record = Dict[str, Any]  # the fields of a Person that inputs.json stores
+Record = dict[str, Any]  # the fields of a Person that inputs.json stores
 FORMER = "an earlier version of the roster"
 
 
-def records(people: Iterable[Person]) -> List[Record]:
+def records(people: Iterable[Person]) -> list[Record]:
     return [{"name": one.name, "ids": one.ids, "id_columns": one.id_columns}
             for one in people]
 
@@ -26,7 +26,7 @@ def former(current: Sequence[Person], lists: Iterable[Sequence[Record]]
            ) -> Roster:
     """The people on any of the earlier lists who are not on the current one.
     A new row with an earlier row's name is a correction of its id."""
-    found: List[Person] = []
+    found: list[Person] = []
     for earlier in lists:
         known = {(one["name"], *one["ids"]) for one in earlier}
         present, index = set(), Index()

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
-from typing import Callable, Dict, Sequence
+from typing import Callable, Sequence
 
 from ..common.notice import Names, Notice
 from ..common.trouble import Trouble
@@ -24,7 +24,7 @@ def translator(results: pathlib.Path, uploads: Sequence[Graded],
     plain = [roster for roster in lists if roster.kind == PLAIN]
     if len(plain) == len(lists):
         return str
-    earlier: Dict[str, str] = {enrollment.names(lists):
+    earlier: dict[str, str] = {enrollment.names(lists):
                                enrollment.names(plain)}
     directory = Directory(rows)
     with contextlib.suppress(Trouble):  # Then no report had these lists alone.

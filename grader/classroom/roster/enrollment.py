@@ -12,7 +12,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import pathlib
-from typing import Container, Dict, List, Sequence, Set, Tuple
+from typing import Container, Sequence
 
 from ..common.notice import Notice, notice
 from ..common.trouble import CONFLICT, Trouble
@@ -57,7 +57,7 @@ def names(rosters: Sequence[Roster]) -> str:
 
 def with_people(results: pathlib.Path, graded: Sequence[Graded],
                 rosters: Sequence[Roster]
-                ) -> Tuple[List[Graded], List[Notice]]:
+                ) -> tuple[list[Graded], list[Notice]]:
     """Everyone who submitted or is on a list, and warnings."""
     rows = [one.copy() for one in graded]
     warnings = _flag_shared_numbers(rows)
@@ -70,8 +70,8 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
         for one in rows:
             if one.student in people:
                 _identify(one, people[one.student], roster, False)
-    listed: Set[str] = set()
-    matched: List[Tuple[Graded, Person, Roster]] = []
+    listed: set[str] = set()
+    matched: list[tuple[Graded, Person, Roster]] = []
     taken = {one.student.lower() for one in rows}
     # Lists with the most ids come first, so that the others find their rows.
     for roster in sorted(rosters, key=lambda one: one.kind == PLAIN):
@@ -109,9 +109,9 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
     return sorted(rows, key=lambda one: one.student), warnings
 
 
-def _flag_shared_numbers(rows: Sequence[Graded]) -> List[Notice]:
+def _flag_shared_numbers(rows: Sequence[Graded]) -> list[Notice]:
     """A student may type another's number. It then identifies neither."""
-    holders: Dict[str, List[Graded]] = {}
+    holders: dict[str, list[Graded]] = {}
     for row in rows:
         if number_of(row) and not platform_of(row):
             holders.setdefault(id_key(number_of(row)), []).append(row)
@@ -130,7 +130,7 @@ def _flag_shared_numbers(rows: Sequence[Graded]) -> List[Notice]:
 
 
 def _mixed_up(rows: Sequence[Graded], matched:
-              Sequence[Tuple[Graded, Person, Roster]]) -> List[Notice]:
+              Sequence[tuple[Graded, Person, Roster]]) -> list[Notice]:
     """A warning for each row with one student's id and another's name."""
     index = Index()
     for at, one in enumerate(rows):
@@ -163,8 +163,8 @@ def _mixed_up(rows: Sequence[Graded], matched:
     return warnings
 
 
-def _with_members(results: pathlib.Path, rows: List[Graded], roster: Roster
-                  ) -> List[Graded]:
+def _with_members(results: pathlib.Path, rows: list[Graded], roster: Roster
+                  ) -> list[Graded]:
     """Replaces the row of each Moodle group with rows for its members."""
     if not any(person.group for person in roster.people):
         return rows
@@ -253,7 +253,7 @@ def _check_time(one: Graded, what: str, known: str, source: str, time: str,
 
 
 def _new_row(results: pathlib.Path, person: Person, roster: Roster,
-             taken: Set[str]) -> Graded:
+             taken: set[str]) -> Graded:
     """A row for a person without a submission."""
     name = entries.unique(entries.plain(
         "-".join(filter(None, (person.name, person.number)))), taken)

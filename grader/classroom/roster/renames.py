@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
-from typing import Dict, Iterator, List, NamedTuple, Sequence, Set, Tuple
+from typing import Iterator, NamedTuple, Sequence
 
 from ..intake import brightspace_names
 from ..intake.entries import Entry, plain
@@ -23,14 +23,14 @@ from ..results.store import Graded
 from .identity import id_key, platform_of
 from .people import BRIGHTSPACE, CANVAS
 
-Key = Tuple[str, str]  # a kind of id, and the id
+Key = tuple[str, str]  # a kind of id, and the id
 _ANONYMOUS = "anon_"   # starts Canvas's ids until the names are revealed
 
 
 class _Student(NamedTuple):
     name: str                # of the directory
-    labels: Tuple[str, ...]  # as in a Said
-    keys: Tuple[Key, ...]    # the most reliable first
+    labels: tuple[str, ...]  # as in a Said
+    keys: tuple[Key, ...]    # the most reliable first
 
 
 def _students_of(row: Graded) -> Iterator[_Student]:
@@ -75,16 +75,16 @@ def _is_another(new: _Student, old: _Student) -> bool:
 
 
 def _match(new: Sequence[_Student], old: Sequence[_Student],
-           is_exclusive: bool) -> Dict[str, str]:
+           is_exclusive: bool) -> dict[str, str]:
     """For each of `new`, the only one of `old` who has one of its ids. An
     email address decides first, because students mistype their numbers."""
-    holders: Dict[Key, Set[str]] = {}
+    holders: dict[Key, set[str]] = {}
     for student in old:
         for key in student.keys:
             holders.setdefault(key, set()).add(student.name)
     by_name = {student.name: student for student in old}
-    found: Dict[str, str] = {}
-    taken: Set[str] = set()
+    found: dict[str, str] = {}
+    taken: set[str] = set()
     for is_email in (True, False):
         for student in new:
             for key in student.keys:
@@ -104,7 +104,7 @@ class KnownStudents:
     def __init__(self, results: pathlib.Path):
         listed = pending.listed(results)
         stored = {row.student: row for row in store.read_all_meta(results)}
-        self._students: Dict[str, _Student] = {}
+        self._students: dict[str, _Student] = {}
         for name in listed.get("submissions", ()):
             facts = listed.get("expected", {}).get(name)
             row = stored.pop(name, None)
@@ -113,7 +113,7 @@ class KnownStudents:
             for student in _students_of(row):
                 self._students.setdefault(student.name, student)
         # Each former name, and the directory that the student has now.
-        self.split: Dict[str, str] = {}
+        self.split: dict[str, str] = {}
         for row in sorted(stored.values(), reverse=True,
                           key=lambda row: row.grading.graded_at):
             self._add_earlier(list(_students_of(row)))
@@ -134,11 +134,11 @@ class KnownStudents:
             self._students[known.name] = known._replace(
                 labels=_joined(student.labels, known.labels))
 
-    def labels_of(self, name: str) -> List[str]:
+    def labels_of(self, name: str) -> list[str]:
         labels = self._students[name].labels
         return [] if labels == (name,) else list(labels)
 
-    def as_stored(self, entries: Sequence[Entry]) -> List[Entry]:
+    def as_stored(self, entries: Sequence[Entry]) -> list[Entry]:
         """The entries, with each student under the name of the directory."""
         listed = {student.name: student for entry in entries
                   for student in _students_of(entry.row(pathlib.Path()))}
@@ -149,7 +149,7 @@ class KnownStudents:
              if name not in listed], True)
         return [self._renamed(entry, names) for entry in entries]
 
-    def _renamed(self, entry: Entry, names: Dict[str, str]) -> Entry:
+    def _renamed(self, entry: Entry, names: dict[str, str]) -> Entry:
         def stored(name: str) -> str:
             return names.get(name, name)
 
@@ -171,5 +171,5 @@ class KnownStudents:
                 for attempt in entry.offered))
 
 
-def _joined(earlier: Sequence[str], later: Sequence[str]) -> Tuple[str, ...]:
+def _joined(earlier: Sequence[str], later: Sequence[str]) -> tuple[str, ...]:
     return (*(label for label in earlier if label not in later), *later)

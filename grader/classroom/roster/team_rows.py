@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Callable, List, Sequence
+from typing import Callable, Sequence
 
 from ..results.store import Graded
 from .identity import Directory, ids_of, real_name
@@ -17,7 +17,7 @@ def _has_only_name(person: Person, roster: Roster) -> bool:
 
 def for_members(rosters: Sequence[Roster],
                 students: Callable[[Sequence[Roster]], Sequence[Graded]]
-                ) -> List[Roster]:
+                ) -> list[Roster]:
     """`students` finds the class, with its teams' names, from some rosters.
     The members' rows are a second list, because they may have their own."""
     certain = [replace(roster, people=[

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Dict, List, NamedTuple, Sequence, Tuple
+from typing import NamedTuple, Sequence
 
 from ..common import cells
 from ..common.notice import Notice, notice
@@ -39,7 +39,7 @@ class Member(NamedTuple):
 
 
 def read(path: pathlib.Path, encoding: str = ""
-         ) -> Tuple[List[List[Member]], List[Notice]]:
+         ) -> tuple[list[list[Member]], list[Notice]]:
     """The teams, and warnings. Raises Trouble."""
     sheet = Sheet(path, encoding)
     naming = columns.NAME, columns.LAST, columns.ID
@@ -55,7 +55,7 @@ def read(path: pathlib.Path, encoding: str = ""
         if row.value(column) and row.line not in lines:
             raise Trouble(f"{path}, line {row.line}: this row has a "
                           "team but no name or id")
-    teams: Dict[str, List[Member]] = {}
+    teams: dict[str, list[Member]] = {}
     is_export = "canvas_group_id" in roster.headings()
     for person in roster.people:
         if person.is_summary:
@@ -99,10 +99,10 @@ def in_two_teams(first: Member, second: Member, student: str) -> Trouble:
 
 
 def check(teams: Sequence[Sequence[Member]], directory: Directory
-          ) -> List[str]:
+          ) -> list[str]:
     """A message for each row that class grading would refuse."""
     problems = []
-    first: Dict[str, Member] = {}
+    first: dict[str, Member] = {}
     for team in teams:
         for member in team:
             try:

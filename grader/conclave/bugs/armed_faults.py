@@ -20,8 +20,7 @@ import os
 import pathlib
 import re
 import traceback
-from typing import (Any, Dict, Iterator, List, NamedTuple, Optional, Sequence,
-                    Set, Tuple, cast)
+from typing import Any, Iterator, NamedTuple, Sequence, cast
 
 from ..common.failure import GraderError
 from ..course.discover import Course, test_id, with_more_tests
@@ -55,7 +54,7 @@ _LEAST_FAULT = {"torn_at": 0, "sync_us": 1000, "op_us": 100}
 class _Site(NamedTuple):
     test: str
     setting: str  # "loss", "fail_at", "crash at sync"
-    stack: Sequence[Tuple[str, str]]  # "FILE:LINE", function; innermost first
+    stack: Sequence[tuple[str, str]]  # "FILE:LINE", function; innermost first
 
 
 class _Slot(NamedTuple):
@@ -63,7 +62,7 @@ class _Slot(NamedTuple):
 
     kind: str  # "link", "disk" or "crash"
     name: str
-    nodes: Tuple[int, ...]
+    nodes: tuple[int, ...]
 
 
 class _Position(NamedTuple):
@@ -79,7 +78,7 @@ class _Arming:
     site: _Site
     slot: _Slot
     start: _Position
-    end: Optional[_Position] = None
+    end: _Position | None = None
 
 
 def _is_armed(name: str, value: str) -> bool:
@@ -97,7 +96,7 @@ def _affects(setting: str, frame: Frame) -> bool:
     return not frame.lost  # The other settings delay frames, or split them.
 
 
-def _test_stack(root: pathlib.Path) -> Tuple[Tuple[str, str], ...]:
+def _test_stack(root: pathlib.Path) -> tuple[tuple[str, str], ...]:
     stack = []
     for frame, line in traceback.walk_stack(None):
         path, function = frame.f_code.co_filename, frame.f_code.co_name
@@ -113,8 +112,8 @@ class _Watch:
 
     def __init__(self, root: pathlib.Path, test: str, world: SimWorld):
         self._root, self._test, self._world = root, test, world
-        self._armings: List[_Arming] = []
-        self._open: Dict[_Slot, _Arming] = {}
+        self._armings: list[_Arming] = []
+        self._open: dict[_Slot, _Arming] = {}
 
     def note(self, words: Sequence[object]) -> None:
         kind, *args = map(str, words)
@@ -128,7 +127,7 @@ class _Watch:
                 self._open[slot] = _Arming(site, slot, now)
                 self._armings.append(self._open[slot])
 
-    def add_to(self, fired: Dict[_Site, bool]) -> None:
+    def add_to(self, fired: dict[_Site, bool]) -> None:
         for arming in self._armings:
             if not fired.get(arming.site):
                 fired[arming.site] = self._has_fired(arming)
@@ -138,15 +137,15 @@ class _Watch:
         return _Position(len(record.frames), len(record.disk_lines),
                          len(self._world.ends))
 
-    def _nodes(self, word: str) -> List[int]:
+    def _nodes(self, word: str) -> list[int]:
         return [node for node in self._world.ids if word in ("*", str(node))]
 
-    def _links(self, frm: str, to: str) -> List[Tuple[int, ...]]:
+    def _links(self, frm: str, to: str) -> list[tuple[int, ...]]:
         return [(sender, receiver) for sender in self._nodes(frm)
                 for receiver in self._nodes(to) if sender != receiver]
 
-    def _changes(self, kind: str, args: List[str]
-                 ) -> Iterator[Tuple[_Slot, bool]]:
+    def _changes(self, kind: str, args: list[str]
+                 ) -> Iterator[tuple[_Slot, bool]]:
         """Each setting that a command changes, and whether it is armed."""
         if kind == "crash":
             yield _Slot(kind, args[1], (int(args[0]),)), args[2] != "0"
@@ -190,7 +189,7 @@ class _Watch:
                    in record.disk_lines[start.disk_lines:end.disk_lines])
 
 
-def _watched(root: pathlib.Path, trial: Trial, fired: Dict[_Site, bool]
+def _watched(root: pathlib.Path, trial: Trial, fired: dict[_Site, bool]
              ) -> Trial:
     """Returns a trial that adds its sites to `fired`."""
     @functools.wraps(trial.spec.function)
@@ -223,7 +222,7 @@ class _Survey(hunt.Hunt):
 
     def _grade(self, catch: Catch, build: Build) -> None:
         for trial in build.trials:
-            fired: Dict[_Site, bool] = {}
+            fired: dict[_Site, bool] = {}
             result = workers.run(_watched(self.root, trial, fired))
             self._read(catch, [result], trial.seed)
             if catch.troubles:
@@ -233,7 +232,7 @@ class _Survey(hunt.Hunt):
 
 def _sites(root: pathlib.Path, courses: Sequence[Course],
            chosen: Sequence[Course], seed: int, jobs: int
-           ) -> Iterator[Tuple[_Site, bool]]:
+           ) -> Iterator[tuple[_Site, bool]]:
     by_name = {course.lab.name: course for course in chosen
                if any(map(_is_scripted, course.tests))}
     options = argparse.Namespace(seed=seed, first_seeds=1, world=SIM,
@@ -264,10 +263,10 @@ def whole(root: pathlib.Path, course: Course) -> Course:
 
 def check(root: pathlib.Path, courses: Sequence[Course],
           chosen: Sequence[Course], seed: int, jobs: int
-          ) -> Tuple[str, List[str]]:
+          ) -> tuple[str, list[str]]:
     """Runs the tests in `chosen`. Returns a summary, and the lines that report
     what must be corrected. Raises GraderError."""
-    tests: Set[str] = set()
+    tests: set[str] = set()
     for course in chosen:
         tests.update(test_id(course.lab, test) for test in course.tests)
     unused = [reason for reason in read_reasons(root) if reason.file in tests]

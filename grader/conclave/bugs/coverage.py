@@ -18,7 +18,7 @@ import argparse
 import dataclasses
 import pathlib
 import sys
-from typing import Dict, Iterator, List, NamedTuple, Sequence, Set
+from typing import Iterator, NamedTuple, Sequence
 
 from ..command import names
 from ..command.options import UsageError
@@ -59,9 +59,9 @@ class Place(NamedTuple):
 class Finding(NamedTuple):
     """The result of comparing unreached statements with the reasons."""
 
-    explained: List[Place]
-    unexplained: List[Place]
-    unused: List[Reason]
+    explained: list[Place]
+    unexplained: list[Place]
+    unused: list[Reason]
 
 
 def compare(unreached: Sequence[Place], reasons: Sequence[Reason]) -> Finding:
@@ -82,7 +82,7 @@ class ProbedLab:
 
     def __init__(self, root: pathlib.Path, course: Course):
         self.folder = course.lab.folder
-        self.places: List[Place] = []
+        self.places: list[Place] = []
         self.reasons = [one for one in read_reasons(root)
                         if one.file.startswith(f"{self.folder}/")]
         texts = []
@@ -98,7 +98,7 @@ class ProbedLab:
         self.design = Design(f"probed-{course.lab.name}", course.lab.name,
                              "", "", tuple(texts))
 
-    def finding(self, reached: Set[int]) -> Finding:
+    def finding(self, reached: set[int]) -> Finding:
         return compare([one for number, one in enumerate(self.places)
                         if number not in reached], self.reasons)
 
@@ -106,7 +106,7 @@ class ProbedLab:
 class Coverage(hunt.Hunt):
     """Runs the labs' tests, and notes in each result what has run so far."""
 
-    labs: Dict[str, ProbedLab]
+    labs: dict[str, ProbedLab]
 
     def _shows_report(self, bugs: Sequence[Planted]) -> bool:
         return False
@@ -148,7 +148,7 @@ def _place_line(place: Place) -> str:
 
 
 def describe(findings: Sequence[Finding], total: int, quick: bool
-             ) -> List[str]:
+             ) -> list[str]:
     """The report. A quick run leaves out the explained statements."""
     explained = [place for one in findings for place in one.explained]
     unexplained = [place for one in findings for place in one.unexplained]

@@ -13,7 +13,7 @@ import hashlib
 import json
 import pathlib
 import random
-from typing import Any, Dict, Mapping, Optional
+from typing import Any, Mapping
 
 from ..course import inputs
 from ..submissions.build import build_word
@@ -30,7 +30,7 @@ class Journal:
                          sort_keys=True, default=str)
         self.path = root / build_word() / "unfinished" / \
             f"{hashlib.sha256(key.encode()).hexdigest()[:16]}.jsonl"
-        self._entries: Dict[str, Any] = {}
+        self._entries: dict[str, Any] = {}
         with contextlib.suppress(FileNotFoundError):
             for line in self.path.read_bytes().splitlines():
                 # An interruption can leave an incomplete line.
@@ -43,7 +43,7 @@ class Journal:
                          if options["seed"] is None else options["seed"])
         self.seed: int = self._entries["seed"]
 
-    def find(self, bug: Planted) -> Optional[Catch]:
+    def find(self, bug: Planted) -> Catch | None:
         found = self._entries.get(f"{bug.stage}/{bug.name}")
         return Catch(bug, **found) if found else None
 

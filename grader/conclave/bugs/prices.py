@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import itertools
 import statistics
-from typing import Dict, Iterable, List, Tuple
+from typing import Iterable
 
 from .planted import HARMS, MINOR, UNSAFE
 
 THRESHOLD = 15  # points: unsafe bugs should cost more, and minor ones less
 
 
-def summary(priced: Iterable[Tuple[str, int]]) -> List[str]:
+def summary(priced: Iterable[tuple[str, int]]) -> list[str]:
     """Takes each bug's class of harm and its price in points."""
-    prices: Dict[str, List[int]] = {harm: [] for harm in HARMS}
+    prices: dict[str, list[int]] = {harm: [] for harm in HARMS}
     for harm, price in priced:
         prices[harm].append(price)
     lines = [_line(harm, prices[harm]) for harm in HARMS if prices[harm]]
@@ -25,7 +25,7 @@ def summary(priced: Iterable[Tuple[str, int]]) -> List[str]:
     return lines
 
 
-def _line(harm: str, prices: List[int]) -> str:
+def _line(harm: str, prices: list[int]) -> str:
     text = (f"Prices, {harm}: median {statistics.median(prices):g}, "
             f"from {min(prices)} to {max(prices)}")
     if harm == UNSAFE:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import List, NamedTuple
+from typing import NamedTuple
 
 from ..common.failure import GraderError
 
@@ -23,7 +23,7 @@ class Reason(NamedTuple):
         return f"{self.file} {self.function}: {self.text}"
 
 
-def read_reasons(root: pathlib.Path) -> List[Reason]:
+def read_reasons(root: pathlib.Path) -> list[Reason]:
     """Raises GraderError if an entry is malformed."""
     reasons = []
     text = (root / REASONS).read_text(encoding="utf-8")

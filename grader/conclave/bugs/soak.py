@@ -22,7 +22,7 @@ import os
 import pathlib
 import random
 import sys
-from typing import Any, Dict, Iterator, List, Sequence, Set, Tuple
+from typing import Any, Iterator, Sequence
 
 from ..command import names
 from ..command.options import UsageError
@@ -59,7 +59,7 @@ class Rate:
     grades: int = 0
     seeds: int = 0
     # The solution's name, the seed for --replay, and what was observed.
-    failures: List[Tuple[str, str, str]] = dataclasses.field(
+    failures: list[tuple[str, str, str]] = dataclasses.field(
         default_factory=list)
 
 
@@ -86,8 +86,8 @@ class Soak(hunt.Hunt):
         secrets = self.options.secrets if is_reference \
             else self.options.variant_secrets
         wanted = self.options.min_seeds if is_reference else 0
-        seeds_run: Dict[str, int] = {}
-        drawing: Set[str] = set()
+        seeds_run: dict[str, int] = {}
+        drawing: set[str] = set()
         for count, seed in enumerate(self._secrets(catch.bug)):
             results = [
                 workers.run(_watched(trial, drawing))
@@ -110,7 +110,7 @@ def _seeds(result: TestResult) -> int:
     return max(1, result.seeds)
 
 
-def _watched(trial: Trial, drawing: Set[str]) -> Trial:
+def _watched(trial: Trial, drawing: set[str]) -> Trial:
     """Returns a trial that adds its name to `drawing` if it uses `c.rng`."""
     trial = dataclasses.replace(trial, brief=True)
     if trial.spec.kind == EXPLORATION:
@@ -129,9 +129,9 @@ def _watched(trial: Trial, drawing: Set[str]) -> Trial:
         trial, spec=dataclasses.replace(trial.spec, function=function))
 
 
-def rates(catches: Sequence[Catch]) -> Dict[str, Rate]:
+def rates(catches: Sequence[Catch]) -> dict[str, Rate]:
     """Counts the results by test."""
-    found: Dict[str, Rate] = {}
+    found: dict[str, Rate] = {}
     for catch in catches:
         for one in (one for results in catch.results for one in results):
             rate = found.setdefault(one["name"], Rate())
@@ -145,7 +145,7 @@ def rates(catches: Sequence[Catch]) -> Dict[str, Rate]:
     return found
 
 
-def table(found: Dict[str, Rate]) -> List[str]:
+def table(found: dict[str, Rate]) -> list[str]:
     """One line per test. The tests that fail most often come last."""
     width = max(map(len, found), default=0)
     order = sorted(found, key=lambda name: (
@@ -159,7 +159,7 @@ def table(found: Dict[str, Rate]) -> List[str]:
     return [f"{'test':<{width}}  grades    seeds  failed    rate", *rows]
 
 
-def _replays(found: Dict[str, Rate], folder: str) -> List[str]:
+def _replays(found: dict[str, Rate], folder: str) -> list[str]:
     """The first failure of each test with each solution."""
     lines = []
     for name, rate in sorted(found.items()):
@@ -210,7 +210,7 @@ def run(root: pathlib.Path, options: argparse.Namespace,
     options.seed = journal.seed
     soak = Soak(root, [by_name.get(one.lab.name, one) for one in courses],
                 options, report)
-    solutions: List[Planted] = [
+    solutions: list[Planted] = [
         reference(root, one) for one in by_name.values() if options.secrets]
     solutions += [
         one for one in load_all(root / "solution", courses)

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 from ..common import c_source
 
@@ -47,7 +47,7 @@ class Parsed(NamedTuple):
     is_simple: bool  # an expression or a jump
 
 
-def find(source: str) -> List[Statement]:
+def find(source: str) -> list[Statement]:
     """The statements of a file that compiles, in order."""
     regions = [one.span() for one in _SOLUTION.finditer(source)]
     parser = Parser(source)
@@ -80,7 +80,7 @@ class Parser(c_source.Tokens):
         super().__init__(
             _CONDITIONAL.sub(lambda one: " " * len(one[0]), source))
         self.source = source  # with its conditional code
-        self.statements: List[Parsed] = []
+        self.statements: list[Parsed] = []
         at = 0
         while at < len(self.tokens):
             if self.tokens[at - 1:at + 1] == [")", "{"]:

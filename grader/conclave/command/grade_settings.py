@@ -10,7 +10,6 @@ import argparse
 import pathlib
 import shlex
 from dataclasses import dataclass
-from typing import Optional, Tuple
 
 from ..common import archive, cpus, surroundings
 from ..course import course_file, official, trust
@@ -48,26 +47,25 @@ class Settings:
     kind: policy.Kind
     code: Code
     plan: CourseFile  # with the selected deadlines
-    labs: Tuple[str, ...]
-    deadline: Tuple[str, ...]
-    only: Tuple[str, ...]
+    labs: tuple[str, ...]
+    deadline: tuple[str, ...]
+    only: tuple[str, ...]
     list: bool
     failed: bool
-    replay: Optional[str]
-    bug: Optional[str]
-    hidden: Optional[pathlib.Path]
+    replay: str | None
+    bug: str | None
+    hidden: pathlib.Path | None
 
     seed: int
     uses_failed_seeds: bool  # --failed repeats the seeds that failed.
-    secret: Optional[pathlib.Path]
-    published: Optional[official.PublishedSeeds]
-    seeds: Optional[float]
+    secret: pathlib.Path | None
+    published: official.PublishedSeeds | None
+    seeds: float | None
     all_safety_seeds: bool
     repeat: int
 
-    world: Optional[
-        str
-    ]  # None: one test of each part also runs with real processes.
+    # None: one test of each part also runs with real processes.
+    world: str | None
     jobs: int
     fail_fast: bool
     keep_going: bool
@@ -79,20 +77,20 @@ class Settings:
     sandbox: str
     allow_weak_sandbox: bool
     no_safety_deduction: bool
-    node: Optional[str]
+    node: str | None
 
     verbose: bool
     outline: bool
-    json: Optional[pathlib.Path]
-    junit: Optional[pathlib.Path]
-    html: Optional[pathlib.Path]
-    gradescope: Optional[pathlib.Path]
+    json: pathlib.Path | None
+    junit: pathlib.Path | None
+    html: pathlib.Path | None
+    gradescope: pathlib.Path | None
     trace_hash: bool
-    history: Optional[pathlib.Path]
-    history_format: Optional[str]
-    record_until: Optional[float]
-    record_lab: Tuple[str, ...]
-    checks_file: Optional[pathlib.Path]
+    history: pathlib.Path | None
+    history_format: str | None
+    record_until: float | None
+    record_lab: tuple[str, ...]
+    checks_file: pathlib.Path | None
     unscored: bool
 
 
@@ -226,7 +224,7 @@ def resolve(options: argparse.Namespace, code: Code) -> Settings:
     )
 
 
-def _hidden_tests(options: argparse.Namespace) -> Optional[pathlib.Path]:
+def _hidden_tests(options: argparse.Namespace) -> pathlib.Path | None:
     usual = ROOT / "solution" / "hidden"
     if options.hidden is None and options.official and usual.is_dir():
         return usual

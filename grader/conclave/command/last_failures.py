@@ -12,7 +12,7 @@ import hashlib
 import json
 import pathlib
 from dataclasses import replace
-from typing import Dict, List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 from ..course.discover import Course, test_id
 from ..course.official import PlainSeeds
@@ -33,7 +33,7 @@ class FailedSeeds(PlainSeeds):
     """Starts each test at the seed with which it failed. A step's check
     that the explanation adds has not failed before."""
 
-    def __init__(self, seeds: Dict[str, int]):
+    def __init__(self, seeds: dict[str, int]):
         super().__init__(1)
         self._seeds = seeds
 
@@ -54,7 +54,7 @@ class LastFailures:
         self.memory = self._path.with_suffix("")
         self.tests = self._load()
 
-    def _load(self) -> Dict[str, List[Failed]]:
+    def _load(self) -> dict[str, list[Failed]]:
         """The file maps each test to [seed, world, seed, world, ...]."""
         try:
             return {name: [Failed(int(seed), str(world)) for seed, world
@@ -94,14 +94,14 @@ class LastFailures:
             except OSError:
                 pass  # A full disk must not change the result of the grade.
 
-    def select(self, courses: Sequence[Course]) -> List[Course]:
+    def select(self, courses: Sequence[Course]) -> list[Course]:
         """Keeps only the tests that failed."""
         kept = [Course(one.lab, tuple(test for test in one.tests
                                       if test_id(one.lab, test) in self.tests))
                 for one in courses]
         return [one for one in kept if one.tests]
 
-    def in_their_worlds(self, courses: Sequence[Course]) -> List[Course]:
+    def in_their_worlds(self, courses: Sequence[Course]) -> list[Course]:
         """A test that failed with real processes must run with them again."""
         return [Course(one.lab, tuple(
             replace(test, skips=())

@@ -6,7 +6,6 @@ import hashlib
 import os
 import pathlib
 import shlex
-from typing import Optional
 
 from basics import git
 
@@ -99,7 +98,7 @@ def make_order(
     )
 
 
-def first_seeds(settings: Settings) -> Optional[FirstSeeds]:
+def first_seeds(settings: Settings) -> FirstSeeds | None:
     """The source of the tests' first seeds, or None if that is --seed."""
     if settings.secret is not None:
         secret = official.read_secret(settings.secret)
@@ -126,7 +125,7 @@ def is_unchanged_reference(folder: pathlib.Path) -> bool:
         "solution", "handout")
 
 
-def _reuse(settings: Settings) -> Optional[reuse.Reuse]:
+def _reuse(settings: Settings) -> reuse.Reuse | None:
     """With --no-reuse or --repeat, passes are recorded but not read."""
     if not settings.kind.allows(Feature.REUSE):
         return None

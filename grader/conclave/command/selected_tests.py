@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import re
 from dataclasses import dataclass, field, replace
-from typing import List, Mapping, Optional, Sequence
+from typing import Mapping, Sequence
 
 from basics import step_names, strays
 from basics.lab_names import name_of
@@ -35,12 +35,12 @@ class Selection:
     asked: Sequence[str]  # the labs that those names belong to; none means all
     seed: int
     notes: Sequence[str] = ()
-    stack: Optional[str] = None  # of a replay
+    stack: str | None = None  # of a replay
     is_whole_course: bool = False
     safety: Mapping[str, int] = field(default_factory=dict)  # percent, by lab
 
     @property
-    def whole_labs(self) -> List[Course]:
+    def whole_labs(self) -> list[Course]:
         """The chosen labs of which every test is selected."""
         return [course for course in self.chosen if course in self.courses]
 
@@ -50,12 +50,12 @@ class Selection:
         return self.courses if self.is_whole_course else self.chosen
 
 
-def load_all() -> List[Course]:
+def load_all() -> list[Course]:
     courses = discover.load_all(ROOT / "labs")
     return courses + discover.load_hunt(ROOT / "labs")
 
 
-def test_directories(settings: Settings) -> List[pathlib.Path]:
+def test_directories(settings: Settings) -> list[pathlib.Path]:
     """The directories of the tests that the course adds."""
     directories = [settings.plan.tests]
     if settings.hidden is not None:
@@ -104,7 +104,7 @@ def only_failed(selection: Selection, failures: LastFailures) -> Selection:
     )
 
 
-def _load(settings: Settings) -> List[Course]:
+def _load(settings: Settings) -> list[Course]:
     """Loading takes longer than most tests, so a local grade loads only the
     labs that it names, and those that they build on."""
     plan = settings.plan
@@ -128,7 +128,7 @@ def _names_only_steps(labs: Sequence[str]) -> bool:
 
 def _select_by_name(
     settings: Settings,
-    labs: List[str],
+    labs: list[str],
     itinerary: Itinerary,
     courses: Sequence[Course],
 ) -> Selection:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import operator
 import re
 from dataclasses import dataclass
-from typing import Callable, Dict, Iterable, List, Optional, Set, Tuple
+from typing import Callable, Iterable
 
 UNKNOWN, PRESUMED, CERTAIN = range(3)
 
@@ -19,15 +19,15 @@ _NUMBER = re.compile(r"\(?(-?\d{1,20})[uUlL]*\)?")
 _RESERVED = re.compile(r"_[A-Z_]")
 _DEFINITION = re.compile(r"\s*(\w+)(.*)", re.DOTALL)
 # From the lowest precedence to the highest.
-_BINARY: Tuple[Dict[str, Callable[[int, int], int]], ...] = (
+_BINARY: tuple[dict[str, Callable[[int, int], int]], ...] = (
     {"||": lambda left, right: bool(left or right)},
     {"&&": lambda left, right: bool(left and right)},
     {"==": operator.eq, "!=": operator.ne},
     {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge},
     {"+": operator.add, "-": operator.sub})
 
-Directive = Tuple[str, str]  # its keyword, and the rest of its line
-Answer = Tuple[int, int]     # a value, and how sure it is
+Directive = tuple[str, str]  # its keyword, and the rest of its line
+Answer = tuple[int, int]     # a value, and how sure it is
 
 
 @dataclass
@@ -58,10 +58,10 @@ class Preprocessor:
         """`include` returns the directives of a header, or none."""
         self.is_compiled: Answer = 1, CERTAIN  # after the last directive
         self._include = include
-        self._groups: List[_Group] = []
-        self._macros: Dict[str, Tuple[Optional[str], int]] = {}
-        self._included: Set[str] = set()
-        self._tokens: List[str] = []  # of a condition, in reverse order
+        self._groups: list[_Group] = []
+        self._macros: dict[str, tuple[str | None, int]] = {}
+        self._included: set[str] = set()
+        self._tokens: list[str] = []  # of a condition, in reverse order
 
     def read(self, keyword: str, rest: str) -> None:
         if keyword in ("if", "ifdef", "ifndef"):
@@ -99,7 +99,7 @@ class Preprocessor:
             text, was_sure = self._macro(found[1])
             self._macros[found[1]] = text, min(sure, was_sure)
 
-    def _macro(self, name: str) -> Tuple[Optional[str], int]:
+    def _macro(self, name: str) -> tuple[str | None, int]:
         return self._macros.get(
             name, (None, UNKNOWN if _RESERVED.match(name) else PRESUMED))
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import functools
 import unicodedata
-from typing import Dict, List
 
 _SHORTEST_MONTH, _SHORTEST_WEEKDAY = 3, 2  # letters of an abbreviation
 # Months from January; weekdays from Monday. "/" separates forms of one name.
@@ -143,19 +142,19 @@ def plain(text: str) -> str:
         if not unicodedata.combining(one))).replace("ı", "i")
 
 
-def months(word: str) -> Dict[str, List[int]]:
+def months(word: str) -> dict[str, list[int]]:
     """Language -> the months (1 to 12) that a name or abbreviation means."""
     return _lookup(plain(word), 0, _SHORTEST_MONTH)
 
 
-def weekdays(word: str) -> Dict[str, List[int]]:
+def weekdays(word: str) -> dict[str, list[int]]:
     """Language -> the weekdays (1 is Monday) that a word means."""
     return _lookup(plain(word), 1,
                    1 if word >= "\u2e80" else _SHORTEST_WEEKDAY)
 
 
 @functools.lru_cache(maxsize=1024)
-def _lookup(word: str, table: int, shortest: int) -> Dict[str, List[int]]:
+def _lookup(word: str, table: int, shortest: int) -> dict[str, list[int]]:
     found = {}
     for language, tables in _NAMES.items():
         names = [one.split("/") for one in plain(tables[table]).split()]

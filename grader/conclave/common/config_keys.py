@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import pathlib
 import re
-from typing import Dict, Iterator, Mapping, NamedTuple
+from typing import Iterator, Mapping, NamedTuple
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3] \
     / "handout" / "runtime" / "config.c"
@@ -18,7 +18,7 @@ class Key(NamedTuple):
 
 
 @functools.lru_cache(maxsize=None)
-def keys() -> Dict[str, Key]:
+def keys() -> dict[str, Key]:
     """The rows of `numbers` in SOURCE. A value is a number, a shift of one, or
     a macro for either."""
     source = SOURCE.read_text(encoding="utf-8")

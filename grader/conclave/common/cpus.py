@@ -13,10 +13,9 @@ import os
 import re
 import resource
 from pathlib import Path, PurePosixPath
-from typing import Optional
 
 _TASKS_OF_A_WORKER = 12  # a simulator with its nodes; a compiler has fewer
-max_workers: Optional[int] = None  # from --jobs
+max_workers: int | None = None  # from --jobs
 tests_at_once = 1  # They share --jobs and the process limit.
 
 
@@ -67,7 +66,7 @@ def _cgroup_directories(proc: Path, controller: str = "cpu") -> list[Path]:
     return found
 
 
-def _quota(directory: Path) -> Optional[float]:
+def _quota(directory: Path) -> float | None:
     """The cgroup's quota in CPUs, or None if it has none."""
     fields = " ".join(
         _lines(directory / "cpu.max")  # version 2, then version 1
@@ -94,7 +93,7 @@ def that_fit(jobs: int, tasks_each: int) -> int:
     return max(1, jobs if left is None else min(jobs, left // tasks_each))
 
 
-def room() -> Optional[int]:
+def room() -> int | None:
     """How many more processes and threads may start; None without a limit."""
     found = _room_of_groups()
     most, _ = resource.getrlimit(resource.RLIMIT_NPROC)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Optional
+from typing import Any
 
 from basics.prefixes import common_prefix
 
@@ -32,7 +32,7 @@ def difference(wanted: Any, found: Any) -> str:
     return ""
 
 
-def of_bytes(wanted: bytes, found: bytes, size: Optional[int] = None) -> str:
+def of_bytes(wanted: bytes, found: bytes, size: int | None = None) -> str:
     """If `found` is only the start of a value, `size` is the value's."""
     size = len(found) if size is None else size
     same = len(common_prefix([wanted, found]))

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from typing import List, Sequence
+from typing import Sequence
 
 
-def split_sides(words: Sequence[str]) -> List[List[str]]:
+def split_sides(words: Sequence[str]) -> list[list[str]]:
     """The nodes of each side in "1 2 | 3" or "1,2 3". The list is empty if
     there is neither a bar nor a comma."""
     text = re.sub(r" ?, ?", ",", " ".join(words))

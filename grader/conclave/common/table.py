@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import zip_longest
-from typing import List, Sequence
+from typing import Sequence
 
 
 @dataclass(frozen=True)
@@ -13,7 +13,7 @@ class Table:
     rows: Sequence[Sequence[str]]
     note: str = ""  # a line below it
 
-    def lines(self) -> List[str]:
+    def lines(self) -> list[str]:
         """The table as text, with aligned columns."""
         table = [list(map(str, row)) for row in (self.header, *self.rows)]
         widths = [max(map(len, column))

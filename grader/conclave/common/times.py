@@ -15,14 +15,14 @@ import re
 import unicodedata
 import zoneinfo
 from dataclasses import dataclass
-from typing import Dict, FrozenSet, Iterable, List, Optional, Set, Tuple, Union
+from typing import Iterable
 
 from . import calendars
 from .calendars import plain
 
 DAY_FIRST, MONTH_FIRST = "day", "month"
-Time = Union[datetime.datetime, datetime.date]
-Days = Dict[datetime.date, Set[str]]  # each reading, and its languages
+Time = datetime.datetime | datetime.date
+Days = dict[datetime.date, set[str]]  # each reading, and its languages
 
 _EXAMPLE = "write it like 2026-10-01 23:59"
 _MAX_LENGTH = 200
@@ -80,7 +80,7 @@ class Hints:
     """What is known about how a file writes its dates."""
 
     order: str = ""  # DAY_FIRST or MONTH_FIRST, for dates such as 1/2/2026
-    languages: FrozenSet[str] = calendars.LANGUAGES
+    languages: frozenset[str] = calendars.LANGUAGES
 
 
 def hints_of(texts: Iterable[str], order: str = "") -> Hints:
@@ -125,17 +125,17 @@ def from_iso(text: str) -> Time:
         datetime.date.fromisoformat(text)
 
 
-def earliest(time: Time, zone: Optional[datetime.tzinfo]) -> datetime.datetime:
+def earliest(time: Time, zone: datetime.tzinfo | None) -> datetime.datetime:
     """The first moment that a time can mean; in zone, unless it has one."""
     return _moment(time, datetime.time(), zone)
 
 
-def latest(time: Time, zone: Optional[datetime.tzinfo]) -> datetime.datetime:
+def latest(time: Time, zone: datetime.tzinfo | None) -> datetime.datetime:
     """The last moment: a deadline without a time is the end of its day."""
     return _moment(time, datetime.time(23, 59, 59), zone)
 
 
-def _moment(time: Time, clock: datetime.time, zone: Optional[datetime.tzinfo]
+def _moment(time: Time, clock: datetime.time, zone: datetime.tzinfo | None
             ) -> datetime.datetime:
     if not isinstance(time, datetime.datetime):
         time = datetime.datetime.combine(time, clock)
@@ -184,7 +184,7 @@ def _from_serial(serial: "re.Match[str]") -> Time:
     return when if serial[2] else when.date()
 
 
-def _find_date(text: str) -> Tuple[Dict[str, str], str]:
+def _find_date(text: str) -> tuple[dict[str, str], str]:
     """The fields of the date, and the text without it."""
     unknown = ""
     for pattern in _DATES:
@@ -199,8 +199,8 @@ def _find_date(text: str) -> Tuple[Dict[str, str], str]:
                   _EXAMPLE)
 
 
-def _find_clock(text: str) -> Tuple[Optional[datetime.timedelta],
-                                    Optional[datetime.tzinfo], str]:
+def _find_clock(text: str) -> tuple[datetime.timedelta | None,
+                                    datetime.tzinfo | None, str]:
     """The time since midnight, its UTC offset, and the remaining text."""
     if "midnight" in text:
         raise BadTime("midnight can be the start or the end of a day",
@@ -231,7 +231,7 @@ def _find_clock(text: str) -> Tuple[Optional[datetime.timedelta],
             offset, f"{text[:found.start()]} {after}")
 
 
-def _find_offset(text: str) -> Tuple[Optional[datetime.tzinfo], str]:
+def _find_offset(text: str) -> tuple[datetime.tzinfo | None, str]:
     found = _OFFSET.match(text)
     if found is None:
         return None, text
@@ -262,10 +262,10 @@ def _in_zone(when: datetime.datetime, name: str) -> datetime.datetime:
                   "correct or remove the time zone")
 
 
-def _days(date: Dict[str, str], hints: Hints) -> Days:
+def _days(date: dict[str, str], hints: Hints) -> Days:
     """Every existing day that the fields can mean."""
     everywhere = calendars.LANGUAGES
-    readings: List[Tuple[int, int, FrozenSet[str]]] = []
+    readings: list[tuple[int, int, frozenset[str]]] = []
     if "sign" in date:
         one, two = int(date["one"]), int(date["two"])
         order = DAY_FIRST if date["sign"] == "." else hints.order
@@ -295,8 +295,8 @@ def _days(date: Dict[str, str], hints: Hints) -> Days:
     return days
 
 
-def _only_day(days: Days, words: List[str], hints: Hints,
-              date: Dict[str, str]) -> datetime.date:
+def _only_day(days: Days, words: list[str], hints: Hints,
+              date: dict[str, str]) -> datetime.date:
     """The one reading that fits the weekday and the file's language."""
     for at, word in enumerate(words):
         weekdays = calendars.weekdays(word.replace("'", "").replace("ʼ", ""))

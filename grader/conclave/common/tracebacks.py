@@ -13,7 +13,7 @@ import linecache
 import os
 import traceback
 from types import FrameType
-from typing import Any, Callable, List, Mapping, Optional, Tuple
+from typing import Any, Callable, Mapping
 
 from .resp import RespError
 
@@ -23,12 +23,12 @@ _CHECKS = ("check", "until")  # methods of Cluster that fail for their caller
 _EXPECTATIONS = {"expected", "wanted", "what", "why"}  # names of parameters
 
 
-def place(path: object, line: Optional[int]) -> str:
+def place(path: object, line: int | None) -> str:
     """Returns "FILE:LINE", relative if the file is below this directory."""
     return f"{str(path).removeprefix(os.getcwd() + os.sep)}:{line}"
 
 
-def _lab_frame(error: BaseException) -> Optional[Tuple[FrameType, int]]:
+def _lab_frame(error: BaseException) -> tuple[FrameType, int] | None:
     """The innermost frame in a lab's or a course's file, and its line."""
     return next((one for one in reversed([
         *traceback.walk_tb(error.__traceback__)])
@@ -63,7 +63,7 @@ def is_from_helper(error: BaseException, test: Callable[..., Any]) -> bool:
     its caller, such as says(c, 1, b"OK", "SET", "a", 1). Such a function calls
     no other helper, or it takes the rule or the hint as a parameter.
     """
-    below: List[FrameType] = []
+    below: list[FrameType] = []
     for frame, _ in traceback.walk_tb(error.__traceback__):
         if _module(frame) == test.__module__:
             below.clear()

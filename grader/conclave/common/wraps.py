@@ -7,7 +7,6 @@ grader/sim/explore/edges.c has the same list.
 
 from __future__ import annotations
 
-from typing import Optional
 
 _NAMES = {1 << 31: "2^31 microseconds",
           1 << 32: "2^32 microseconds",
@@ -16,7 +15,7 @@ _NAMES = {1 << 31: "2^31 microseconds",
 SEEDS = 1 + len(_NAMES)
 
 
-def uptime_us(seed: int, wraps_ms: int) -> Optional[int]:
+def uptime_us(seed: int, wraps_ms: int) -> int | None:
     """The uptime with which clocks wrap `wraps_ms` after the start of a test.
 
     Consecutive seeds take the moments in turn. Seed 1 has ordinary clocks, so

@@ -16,7 +16,7 @@ from __future__ import annotations
 import functools
 import pathlib
 import re
-from typing import Dict, List, NamedTuple, Sequence, Tuple
+from typing import NamedTuple, Sequence
 
 from .tasks import Task
 
@@ -42,10 +42,10 @@ class Stop(NamedTuple):
 
 
 @functools.lru_cache(maxsize=None)
-def stops() -> Tuple[Stop, ...]:
+def stops() -> tuple[Stop, ...]:
     """In the order of the second round."""
     text = pathlib.Path(__file__).with_suffix(".md").read_text("utf-8")
-    found: List[Stop] = []
+    found: list[Stop] = []
     for number, body in enumerate(re.split(r"(?m)^## ", text)[1:], 1):
         opening, *stretches = body.split("\nUp to: ")
         title, fault, explanation, demo = opening.split("\n\n", 3)
@@ -62,7 +62,7 @@ def stops() -> Tuple[Stop, ...]:
     return tuple(found)
 
 
-def ranks(of_lab: Sequence[Task]) -> Dict[str, int]:
+def ranks(of_lab: Sequence[Task]) -> dict[str, int]:
     """For each label of a lab, the index of the stop that takes the task. That
     is -1 in the first round, and len(stops()) if no chapter has the task."""
     found = {task.label: len(stops()) if task.is_deferred else -1

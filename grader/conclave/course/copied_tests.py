@@ -7,12 +7,11 @@ nothing imports it, does its name matter: it then gets a note, not an error.
 from __future__ import annotations
 
 import pathlib
-from typing import Dict
 
 from basics import strays
 
 # The error that each file would have caused with another name.
-_ignored: Dict[pathlib.Path, str] = {}
+_ignored: dict[pathlib.Path, str] = {}
 
 
 def original_of(path: pathlib.Path, top: pathlib.Path) -> str:
@@ -37,7 +36,7 @@ def note(path: pathlib.Path, problem: str) -> None:
     _ignored[path.absolute()] = problem
 
 
-def below(top: pathlib.Path) -> Dict[pathlib.Path, str]:
+def below(top: pathlib.Path) -> dict[pathlib.Path, str]:
     return {path: problem for path, problem in _ignored.items()
             if top.absolute() in path.parents}
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import pathlib
 import re
-from typing import Tuple
 
 from basics import lab_names
 
@@ -15,7 +14,7 @@ from . import course_file
 _ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
-def split(name: str) -> Tuple[str, str]:
+def split(name: str) -> tuple[str, str]:
     """Returns ("election.part-a", "election/3") for "2.part-a/3", and
     ("", name) for a name without a deadline. Raises BadCourse if the lab has
     deadlines with labels, but not this one."""

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import pathlib
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 from basics import sources
 
@@ -19,12 +19,12 @@ _OF_THE_KIT = ("readme.md", "hints.md", "unassigned.md", "tasks.ini", "lab.mk",
                "answers.md", "provided.md", "formats.md")
 
 
-def patterns(plan: CourseFile, lab: str) -> Tuple[str, ...]:
+def patterns(plan: CourseFile, lab: str) -> tuple[str, ...]:
     """Those of a lab's selected deadline, or last one, and of the earlier."""
     section = plan.labs.get(lab)
     if section is None:
         return ()
-    found: List[str] = []
+    found: list[str] = []
     for deadline in (*plan.earlier_deadlines(section), section):
         found += deadline.documents
     return tuple(dict.fromkeys(found))

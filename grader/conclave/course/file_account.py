@@ -10,7 +10,7 @@ import enum
 import re
 import textwrap
 from dataclasses import dataclass, replace
-from typing import Collection, Dict, Iterable, List, Sequence, Tuple
+from typing import Collection, Iterable, Sequence
 
 MAX_NOTES = 40
 _MAX_LISTED = 12  # paths in one sentence
@@ -39,7 +39,7 @@ class Entry:
     is_needed: bool = False
     output: str = ""  # the compiler's errors, if they explain the entry
     # For a copy: the functions that it implements and its original does not.
-    work: Tuple[str, ...] = ()
+    work: tuple[str, ...] = ()
     is_singular: bool = False   # The reason says "it", so it fits one file.
     is_forbidden: bool = False  # No lab code may do what the reason names.
     ends_calls: bool = False    # A function that the code calls will not work.
@@ -58,13 +58,13 @@ class Note:
 
 @dataclass(frozen=True)
 class Account:
-    entries: Tuple[Entry, ...] = ()
+    entries: tuple[Entry, ...] = ()
     log: str = ""  # what the tools said about the files that were left out
 
-    def notes(self) -> List[str]:
+    def notes(self) -> list[str]:
         return [note.text for note in self.records()]
 
-    def records(self) -> List[Note]:
+    def records(self) -> list[Note]:
         """A paragraph on each problem, those of the needed files first."""
         entries = sorted(self.entries, key=lambda entry: not entry.is_needed)
         notes = [_note(group) for group in _groups(entries)]
@@ -74,7 +74,7 @@ class Account:
                 Note("more", f"Further notes on files: {more}.")]
         return notes
 
-    def lines(self) -> List[str]:
+    def lines(self) -> list[str]:
         """The whole account, for a command that has no report."""
         return [*self.notes(), *self.log.splitlines()]
 
@@ -95,7 +95,7 @@ class Account:
         return Account(tuple(entries), self.log)
 
     @property
-    def needed(self) -> List[Entry]:
+    def needed(self) -> list[Entry]:
         return [entry for entry in self.entries if entry.is_needed]
 
     @property
@@ -111,7 +111,7 @@ class Account:
     def compiler_output(self) -> str:
         return "".join(dict.fromkeys(entry.output for entry in self.needed))
 
-    def notes_in_build_errors(self) -> List[str]:
+    def notes_in_build_errors(self) -> list[str]:
         """Those of notes() that build_errors() repeats."""
         causes = [entry for entry in self.needed if not entry.output]
         others = [entry for entry in self.entries
@@ -120,7 +120,7 @@ class Account:
                 for problem, remedy in _paragraphs(entries)]
 
     def build_errors(self, compiler_errors: Sequence[str], columns: int = 100
-                     ) -> List[str]:
+                     ) -> list[str]:
         """Empty unless the code needs a file that was not used as written.
         `compiler_errors` is what to show of compiler_output. They come after
         the files that may have caused them."""
@@ -146,7 +146,7 @@ def listed(words: Sequence[str]) -> str:
     return " and ".join(filter(None, (", ".join(words[:-1]), words[-1])))
 
 
-def _paragraphs(entries: Iterable[Entry]) -> List[Tuple[str, str]]:
+def _paragraphs(entries: Iterable[Entry]) -> list[tuple[str, str]]:
     """Each problem with its remedy."""
     return [(_problem(group), group[0].remedy) for group in _groups(entries)]
 
@@ -159,9 +159,9 @@ def _note(group: Sequence[Entry]) -> Note:
                     or entry.output for entry in group), first.function)
 
 
-def _groups(entries: Iterable[Entry]) -> List[List[Entry]]:
+def _groups(entries: Iterable[Entry]) -> list[list[Entry]]:
     """Files with a common cause share a paragraph."""
-    groups: Dict[Tuple[str, str, str], List[Entry]] = {}
+    groups: dict[tuple[str, str, str], list[Entry]] = {}
     for entry in entries:
         if entry.reason:
             subject = entry.path if entry.is_singular else ""
@@ -185,7 +185,7 @@ def _problem(group: Sequence[Entry]) -> str:
     return text
 
 
-def wrapped(label: str, text: str, columns: int) -> List[str]:
+def wrapped(label: str, text: str, columns: int) -> list[str]:
     """What the user must type is in backquotes, and stays on one line."""
     text = re.sub(r"`[^`]*`", lambda code: code[0].replace(" ", "\0"), text)
     lines = textwrap.wrap(

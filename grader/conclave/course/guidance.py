@@ -12,7 +12,6 @@ course file.
 from __future__ import annotations
 
 import pathlib
-from typing import Optional
 
 from basics.lab_names import name_of
 
@@ -23,7 +22,7 @@ from .key_types import GUIDANCE_LEVELS
 GUIDED, GOALS, OPEN = LEVELS = GUIDANCE_LEVELS
 
 
-def level(root: pathlib.Path, plan: Optional[CourseFile], folder: str) -> str:
+def level(root: pathlib.Path, plan: CourseFile | None, folder: str) -> str:
     """Returns the level of the lab in labs/FOLDER, such as "2-election".
     Without a plan, reads the course file of the kit at `root`."""
     return (plan or course_file.find(root)).guidance_of(

@@ -4,7 +4,6 @@ that an assignment took. Nothing that decides a grade may read it."""
 from __future__ import annotations
 
 import re
-from typing import Optional, Tuple
 
 HEADING = "## Hours"
 _LINE = re.compile(r"[ \t#>*_-]{0,9}hours spent[^:\n]{0,80}:(.*)", re.I)
@@ -18,7 +17,7 @@ _MOST_HOURS = 500
 _MAX_LENGTH = 200
 
 
-def split(text: str) -> Tuple[str, str]:
+def split(text: str) -> tuple[str, str]:
     """The answers without that line and its heading, and what the student
     wrote in it. The number may also be on the next line."""
     lines = text.splitlines(keepends=True)
@@ -39,7 +38,7 @@ def split(text: str) -> Tuple[str, str]:
     return text, ""
 
 
-def hours(value: str) -> Optional[float]:
+def hours(value: str) -> float | None:
     """The middle of a range counts. None if the text is unclear."""
     if len(value) > _MAX_LENGTH:
         return None

@@ -21,7 +21,7 @@ import re
 import sys
 import time
 from types import FrameType
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import Any, Mapping, NamedTuple
 
 from ..common import contents
 
@@ -38,8 +38,8 @@ _PYTHON = os.path.dirname(os.__file__) + "/"
 _SYSTEM = "/proc/", "/sys/", "/dev/"
 
 # a path -> its digest; a directory ends with a slash
-_used: Dict[str, str] = {}
-_fresh: Set[str] = set()    # those that were written after the grade began
+_used: dict[str, str] = {}
+_fresh: set[str] = set()    # those that were written after the grade began
 _is_watching = False
 
 
@@ -50,7 +50,7 @@ class Kit(NamedTuple):
     files: str  # a digest of the files alone, equal on every machine
 
 
-def of_kit(root: pathlib.Path, memo: Optional[pathlib.Path] = None,
+def of_kit(root: pathlib.Path, memo: pathlib.Path | None = None,
            with_sources: bool = True) -> Kit:
     """Identifies the kit and its tools. A caller whose key includes the built
     programs does not need their sources. The file `memo` saves time."""
@@ -71,7 +71,7 @@ def of_kit(root: pathlib.Path, memo: Optional[pathlib.Path] = None,
                hashlib.sha256(ascii(files).encode()).hexdigest())
 
 
-def test_files(directory: pathlib.Path) -> List[str]:
+def test_files(directory: pathlib.Path) -> list[str]:
     """The files in a directory of added tests, relative to it. Of a directory
     that also holds a course file, and so perhaps submissions and results, only
     the labs' subdirectories count."""
@@ -102,7 +102,7 @@ def is_current(found: Mapping[str, str]) -> bool:
     return all(digest(path) == value for path, value in found.items())
 
 
-def used() -> Dict[str, str]:
+def used() -> dict[str, str]:
     """The inputs outside the kit so far, with their digests at their first
     use. A file that a test created and removed again is no input."""
     for path in [path for path in _fresh if not os.path.exists(path)]:
@@ -118,7 +118,7 @@ def add(found: Mapping[str, str]) -> None:
             _used[path] = "changed during the grade"
 
 
-def watch(directory: Optional[pathlib.Path] = None) -> None:
+def watch(directory: pathlib.Path | None = None) -> None:
     """Records from now on what tests import and read, and a directory of
     tests."""
     global _is_watching
@@ -129,7 +129,7 @@ def watch(directory: Optional[pathlib.Path] = None) -> None:
         _used[name_of(directory)] = digest(name_of(directory))
 
 
-def _audit(event: str, args: Tuple[Any, ...]) -> None:
+def _audit(event: str, args: tuple[Any, ...]) -> None:
     if event == "exec":  # Every way to import a module ends here.
         path = getattr(args[0], "co_filename", "<")
     elif event == "open" and not isinstance(args[0], int) and \
@@ -148,7 +148,7 @@ def _is_pythons(path: str) -> bool:
         path.startswith(_PYTHON) and "-packages/" not in path
 
 
-def _is_called_by_test(frame: Optional[FrameType]) -> bool:
+def _is_called_by_test(frame: FrameType | None) -> bool:
     """Whether the nearest caller outside the standard library is a test."""
     while frame is not None and _is_pythons(frame.f_code.co_filename):
         frame = frame.f_back

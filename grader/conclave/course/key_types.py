@@ -7,8 +7,7 @@ import difflib
 import os
 import pathlib
 import re
-from typing import (Any, Callable, Dict, Iterable, Mapping, NamedTuple, Tuple,
-                    Union)
+from typing import Any, Callable, Iterable, Mapping, NamedTuple
 
 from basics import lab_names
 
@@ -17,8 +16,8 @@ from ..common.controls import escaped
 FORMS = ("objects", "source")  # of a supplied lab; the first is the default
 RELEASED = "released"          # a third form: by `make reference`
 GUIDANCE_LEVELS = ("guided", "goals", "open")  # see guidance.py
-Teams = Tuple[Tuple[str, ...], ...]  # each has the names of partners
-Partners = Union[Teams, pathlib.Path]  # or a table of teams
+Teams = tuple[tuple[str, ...], ...]  # each has the names of partners
+Partners = Teams | pathlib.Path  # or a table of teams
 
 
 class Context(NamedTuple):
@@ -109,7 +108,7 @@ def choice(noun: str, *choices: str) -> Type:
     return Type(read)
 
 
-def _solutions(text: str, context: Context) -> Dict[str, str]:
+def _solutions(text: str, context: Context) -> dict[str, str]:
     """Items such as "rpc, election: source"."""
     forms = choice("form", *FORMS, RELEASED)
     found = {}
@@ -135,7 +134,7 @@ def _partners(text: str, context: Context) -> Partners:
     return tuple(teams)
 
 
-def _file_patterns(text: str, _: Context) -> Tuple[str, ...]:
+def _file_patterns(text: str, _: Context) -> tuple[str, ...]:
     patterns = tuple(text.replace(",", " ").split())
     for pattern in patterns:
         if {"", ".", ".."} & set(pattern.split("/")):
@@ -145,9 +144,9 @@ def _file_patterns(text: str, _: Context) -> Tuple[str, ...]:
     return patterns
 
 
-def _pairs(text: str, example: str) -> Dict[str, str]:
+def _pairs(text: str, example: str) -> dict[str, str]:
     """Lines of the form "name: value"."""
-    found: Dict[str, str] = {}
+    found: dict[str, str] = {}
     for line in filter(str.strip, text.splitlines()):
         name, _, value = map(str.strip, line.partition(":"))
         if not name or not value:
@@ -163,7 +162,7 @@ def _joined_pairs(separator: str) -> Callable[[Mapping[str, Any]], str]:
         f"{name}: {value}" for name, value in pairs.items())
 
 
-def _points(text: str, _: Context) -> Dict[str, int]:
+def _points(text: str, _: Context) -> dict[str, int]:
     points = _pairs(text.replace(",", "\n"), "echo: 3")
     for test, number in points.items():
         if not re.fullmatch(r"[1-9][0-9]{0,5}", number):
@@ -172,7 +171,7 @@ def _points(text: str, _: Context) -> Dict[str, int]:
     return {test: int(number) for test, number in points.items()}
 
 
-def _days(text: str, context: Context) -> Dict[str, int]:
+def _days(text: str, context: Context) -> dict[str, int]:
     return {student: _whole_number(days, context)
             for student, days in _pairs(text, "bob: 3").items()}
 

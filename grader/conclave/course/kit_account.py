@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pathlib
 import re
-from typing import Dict, Iterable, List, Mapping, Optional, Set
+from typing import Iterable, Mapping
 
 from basics import strays
 
@@ -21,9 +21,9 @@ def shown(path: pathlib.Path | str) -> str:
     return str(path) if relative.startswith("..") else relative
 
 
-def copies(root: Optional[pathlib.Path],
+def copies(root: pathlib.Path | None,
            test_directories: Iterable[pathlib.Path] = (),
-           found: Optional[List[str]] = None) -> Account:
+           found: list[str] | None = None) -> Account:
     """The ignored copies in the kit at `root` and in directories of tests.
     `found` is strays.find(root), if the caller has it."""
     if found is None:
@@ -49,7 +49,7 @@ def copies(root: Optional[pathlib.Path],
     return Account(tuple(dict.fromkeys(entries)))
 
 
-def edits(root: pathlib.Path, sources: Mapping[str, bytes]) -> List[Entry]:
+def edits(root: pathlib.Path, sources: Mapping[str, bytes]) -> list[Entry]:
     """A local grade uses an edited file of the kit, but official grading never
     does. `sources` are the student's files, by their paths."""
     entries = []
@@ -70,13 +70,13 @@ def edits(root: pathlib.Path, sources: Mapping[str, bytes]) -> List[Entry]:
 
 
 def _includers(root: pathlib.Path, sources: Mapping[str, bytes],
-               header: str) -> List[str]:
+               header: str) -> list[str]:
     """The C files that include a header, directly or through other headers."""
     headers = {path.name: path.read_bytes()
                for top in ("handout", "labs")
                for path in (root / top).rglob("*.h")
                if path.is_file()}
-    includes: Dict[str, Set[str]] = {
+    includes: dict[str, set[str]] = {
         name: _included(content) for name, content in headers.items()}
     reaching = {header}
     while True:
@@ -87,6 +87,6 @@ def _includers(root: pathlib.Path, sources: Mapping[str, bytes],
         reaching |= more
 
 
-def _included(source: bytes) -> Set[str]:
+def _included(source: bytes) -> set[str]:
     return {name.decode(errors="replace").rpartition("/")[2]
             for name in _INCLUDE.findall(source)}

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import inspect
 from dataclasses import replace
-from typing import TYPE_CHECKING, Iterable, List, Sequence
+from typing import TYPE_CHECKING, Iterable, Sequence
 
 from ..common.tracebacks import place
 from .spec import _KIT_SUFFIX, Test
@@ -56,7 +56,7 @@ def _with_suffix(test: Test, name: str) -> Test:
     )
 
 
-def lost_tests(courses: Iterable[Course]) -> List[str]:
+def lost_tests(courses: Iterable[Course]) -> list[str]:
     """A warning for each test that a later function has replaced."""
     warnings = []
     for course in courses:
@@ -72,7 +72,7 @@ def lost_tests(courses: Iterable[Course]) -> List[str]:
     return warnings
 
 
-def renamed_tests(courses: Iterable[Course]) -> List[str]:
+def renamed_tests(courses: Iterable[Course]) -> list[str]:
     """A note for each test of the kit that has given up its name."""
     notes = []
     for course in courses:

@@ -15,7 +15,7 @@ solution still fails each test. authoring/model_failures.py generates it:
 from __future__ import annotations
 
 import pathlib
-from typing import Dict, List, Mapping, Sequence, Set
+from typing import Mapping, Sequence
 
 from . import deadline_steps, tasks
 from .discover import Course
@@ -24,7 +24,7 @@ from .tasks import Task
 
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
 RECORD = "model-failures"
-Record = Mapping[str, Set[str]]  # by test, the labels of the steps
+Record = Mapping[str, set[str]]  # by test, the labels of the steps
 
 
 def path_of(root: pathlib.Path, folder: str) -> pathlib.Path:
@@ -37,7 +37,7 @@ def read(path: pathlib.Path, directory: pathlib.Path) -> Record:
     """The record of the lab in `directory`. It is empty if there is none."""
     labels = [task.label for task in deadline_steps.required(directory)]
     text = path.read_text("utf-8", "replace") if path.is_file() else ""
-    record: Dict[str, Set[str]] = {}
+    record: dict[str, set[str]] = {}
     for line in text.splitlines():
         if not line.strip() or line.startswith("#"):
             continue
@@ -56,7 +56,7 @@ def of_lab(root: pathlib.Path, folder: str) -> Record:
 
 
 def with_conditions(tests: Sequence[Test], course: Course, previous: Task,
-                    record: Record) -> List[Test]:
+                    record: Record) -> list[Test]:
     """A deadline's tests. Those of the steps after `previous` name the tests
     of which one must pass. `course` has the tests as they were defined."""
     directory = _LABS / course.lab.folder
@@ -79,8 +79,8 @@ def with_conditions(tests: Sequence[Test], course: Course, previous: Task,
             if test.name in steps else test for test in tests]
 
 
-def _own_or_all(step: Task, proofs: List[Test], steps: Mapping[str, Task]
-                ) -> List[Test]:
+def _own_or_all(step: Task, proofs: list[Test], steps: Mapping[str, Task]
+                ) -> list[Test]:
     """The new tests of which one must pass before `step` pays."""
     own = [test for test in proofs if steps[test.name] == step]
     scripted = [test for test in own if not test._has_variants]

@@ -11,7 +11,7 @@ from __future__ import annotations
 import fnmatch
 import pathlib
 from dataclasses import replace
-from typing import Collection, Set, Tuple
+from typing import Collection
 
 from . import released, deadline_steps, tasks
 from .point_keys import OPTIONAL_PART, optional_step, selected
@@ -36,7 +36,7 @@ def may_assign(directory: pathlib.Path, section: Assignment) -> bool:
 
 
 def assigned(directory: pathlib.Path, section: Assignment, course: Course,
-             retired: Collection[str]) -> Tuple[Course, Set[str]]:
+             retired: Collection[str]) -> tuple[Course, set[str]]:
     """Returns the lab with the section's checks as tests, and their names.
     `retired` is syllabus.removed() of `points`. Raises ValueError."""
     last = deadline_steps.last_step(directory, section)

@@ -7,7 +7,7 @@ missing, the test fails, so that leaving a lab out never earns points.
 
 from __future__ import annotations
 
-from typing import Iterable, List, Sequence
+from typing import Iterable, Sequence
 
 from ..common.failure import FAILED
 from .results import TestResult
@@ -31,7 +31,7 @@ def without_own_run(result: TestResult, reason: str) -> TestResult:
 
 
 def warnings(lab: Lab, tests: Iterable[str], lacking: Sequence[str]
-             ) -> List[str]:
+             ) -> list[str]:
     """Warns an instructor whose students may not have written some labs."""
     below = ", ".join(name for name in lab.stages[:-1] if name in lacking)
     return [f"{lab.name}/{test} needs each student's own earlier "

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pathlib
 from dataclasses import replace
-from typing import Callable, Dict, List, Mapping, Sequence
+from typing import Callable, Mapping, Sequence
 
 from basics import strays
 
@@ -40,7 +40,7 @@ def load_python(path: pathlib.Path, lab: Lab) -> Sequence[Test]:
 
 
 def add(root: pathlib.Path, courses: Sequence[Course],
-        loaders: Mapping[str, Loader]) -> List[Course]:
+        loaders: Mapping[str, Loader]) -> list[Course]:
     """Adds each lab's own tests. `loaders` has a function for each suffix."""
     top = root / DIRECTORY
     paths = [path for path in strays.glob(top, "**/[!.#]*")
@@ -67,7 +67,7 @@ def add(root: pathlib.Path, courses: Sequence[Course],
     return list(by_folder.values())
 
 
-def _add_to_lab(root: pathlib.Path, by_folder: Dict[str, Course],
+def _add_to_lab(root: pathlib.Path, by_folder: dict[str, Course],
                 path: pathlib.Path, load: Loader) -> None:
     folder = path.parent.name
     if path.parent != directory(root, folder) or \

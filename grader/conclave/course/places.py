@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import functools
 import pathlib
-from typing import Collection, List, Mapping, Sequence, Tuple
+from typing import Collection, Mapping, Sequence
 
 from ..common import c_source
 
-Function = Tuple[str, str]    # its file and its name
-Place = Tuple[str, int, str]  # a file, a line and a function
+Function = tuple[str, str]    # its file and its name
+Place = tuple[str, int, str]  # a file, a line and a function
 
 _MAX_BYTES = 1 << 22  # of a file that is read
 
@@ -27,7 +27,7 @@ def with_blocks_closed(text: str) -> str:
 
 
 @functools.lru_cache(maxsize=64)
-def _functions_in(text: str, headers: Tuple[Tuple[str, str], ...]
+def _functions_in(text: str, headers: tuple[tuple[str, str], ...]
                   ) -> Mapping[str, c_source.Function]:
     by_name = dict(headers)
     return c_source.functions_in(with_blocks_closed(text),
@@ -45,7 +45,7 @@ def _read(path: pathlib.Path) -> str:
 
 
 def find(directory: pathlib.Path, functions: Sequence[Function]
-         ) -> List[Place]:
+         ) -> list[Place]:
     """Returns the places of those functions that have a compiled definition in
     their own file, or else in exactly one other file."""
     files = {path.name: _read(path) for path
@@ -64,7 +64,7 @@ def find(directory: pathlib.Path, functions: Sequence[Function]
 
 
 def to_edit(directory: pathlib.Path, functions: Sequence[Function],
-            new: Collection[Function]) -> List[Place]:
+            new: Collection[Function]) -> list[Place]:
     """Returns the places at which to work on a task, which is the first to
     edit the functions in `new`. In a design that lacks some of the task's
     functions, nothing shows that the task returns to the others."""

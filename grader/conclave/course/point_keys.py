@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import fnmatch
 import pathlib
-from typing import Dict, List, Optional, Sequence, Set, Tuple
+from typing import Sequence
 
 from basics import step_names
 
@@ -20,7 +20,7 @@ OPTIONAL_PART = "optional"  # see optional_steps.py
 
 
 def dropped(wanted: Assignment, public: Sequence[Test],
-            ignored: Sequence[str] = ()) -> Set[str]:
+            ignored: Sequence[str] = ()) -> set[str]:
     """The public tests that `parts` and `drop` leave out."""
     # `parts` chooses among the kit's parts; those that the course adds stay.
     names = {test.name for test in public
@@ -33,13 +33,13 @@ def dropped(wanted: Assignment, public: Sequence[Test],
     return names
 
 
-def optional_step(test: Test) -> Optional[str]:
+def optional_step(test: Test) -> str | None:
     """The step's label, if the course has made its check a test."""
     is_assigned = test.from_course and test.part == OPTIONAL_PART
     return test.step if is_assigned else None
 
 
-def selected(pattern: str, lab: str, tests: Sequence[Test]) -> List[Test]:
+def selected(pattern: str, lab: str, tests: Sequence[Test]) -> list[Test]:
     """The tests that a name, a part, an optional step or a pattern selects."""
     short = pattern.removeprefix(f"{lab}/")
     return [test for test in tests if short in (test.part, optional_step(test))
@@ -47,7 +47,7 @@ def selected(pattern: str, lab: str, tests: Sequence[Test]) -> List[Test]:
 
 
 def matching(key: str, pattern: str, lab: str, tests: Sequence[Test]
-             ) -> List[Test]:
+             ) -> list[Test]:
     """selected(), which must not be empty."""
     # If a hidden test has taken a name, the keys still mean the kit's test.
     found = selected(pattern, lab, tests) or \
@@ -69,9 +69,9 @@ def matching(key: str, pattern: str, lab: str, tests: Sequence[Test]
 
 
 def named_only(wanted: Assignment, tests: Sequence[Test], new: Sequence[Test]
-               ) -> Set[str]:
+               ) -> set[str]:
     """The tests of the entries in `points` that match none of `new`."""
-    names: Set[str] = set()
+    names: set[str] = set()
     for pattern in wanted.points:
         if not selected(pattern, wanted.name, new):
             names.update(test.name for test
@@ -80,14 +80,14 @@ def named_only(wanted: Assignment, tests: Sequence[Test], new: Sequence[Test]
 
 
 def read(wanted: Assignment, tests: Sequence[Test], public: Sequence[Test]
-         ) -> Dict[str, int]:
+         ) -> dict[str, int]:
     """The new points of each of `tests` that `points` mentions. `public` has
     all of the lab's public tests."""
     in_parts = {test._listed_name for test in public
                 if not wanted.parts or test.part in wanted.parts}
     known = released.test_names(wanted.name)
-    points: Dict[str, int] = {}
-    totals: List[Tuple[int, List[Test]]] = []  # of parts and optional steps
+    points: dict[str, int] = {}
+    totals: list[tuple[int, list[Test]]] = []  # of parts and optional steps
     for pattern, number in wanted.points.items():
         short = pattern.removeprefix(f"{wanted.name}/")
         if short in known and short not in in_parts and \
@@ -114,14 +114,14 @@ def read(wanted: Assignment, tests: Sequence[Test], public: Sequence[Test]
     return points
 
 
-def _add(points: Dict[str, int], more: Dict[str, int]) -> None:
+def _add(points: dict[str, int], more: dict[str, int]) -> None:
     for name in more:
         if name in points:
             raise ValueError(f"points: '{name}' is set twice")
     points.update(more)
 
 
-def _shares(total: int, tests: Sequence[Test]) -> Dict[str, int]:
+def _shares(total: int, tests: Sequence[Test]) -> dict[str, int]:
     """Divides `total` in proportion to the tests' points, at least 1 each."""
     shares = {test.name: 1 for test in tests}
     for _ in range(total - len(tests)):

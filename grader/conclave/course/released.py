@@ -13,23 +13,22 @@ from __future__ import annotations
 import functools
 import pathlib
 import re
-from typing import List, Tuple
 
 DIRECTORY = pathlib.Path(__file__).resolve().with_name("earlier")
 
 
 @functools.lru_cache(maxsize=None)
-def lines(name: str) -> Tuple[str, ...]:
+def lines(name: str) -> tuple[str, ...]:
     return tuple((DIRECTORY / name).read_text("utf-8").splitlines())
 
 
-def test_names(lab: str) -> List[str]:
+def test_names(lab: str) -> list[str]:
     """Oldest first."""
     return [line.partition("/")[2] for line in lines("tests")
             if line.startswith(f"{lab}/")]
 
 
-def kit_order(number: str) -> Tuple[int, ...]:
+def kit_order(number: str) -> tuple[int, ...]:
     """A sort key for kit numbers: "1.10" comes after "1.9"."""
     return tuple(map(int, re.findall(r"\d+", number.partition("+")[0])))
 

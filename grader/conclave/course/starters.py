@@ -11,7 +11,7 @@ from __future__ import annotations
 import functools
 import pathlib
 import re
-from typing import Dict, List, Mapping, NamedTuple, Tuple
+from typing import Mapping, NamedTuple
 
 from ..common import c_source
 from . import kit
@@ -21,7 +21,7 @@ class Starter(NamedTuple):
     name: str   # of the C file and of the lab's public header
     title: str
     hooks: str  # the rest of the file's first comment
-    private: Tuple[str, ...] = ()  # the headers of the skeleton's own design
+    private: tuple[str, ...] = ()  # the headers of the skeleton's own design
 
 
 STARTERS: Mapping[str, Starter] = {
@@ -86,7 +86,7 @@ check all of it.
 {hooks}"""
 
 
-def private_headers(folder: str) -> Tuple[str, ...]:
+def private_headers(folder: str) -> tuple[str, ...]:
     return STARTERS[folder].private if folder in STARTERS else ()
 
 
@@ -106,7 +106,7 @@ def files(root: pathlib.Path, folder: str) -> Mapping[str, bytes]:
 
 
 def instead_of_skeleton(root: pathlib.Path, folder: str,
-                        originals: Mapping[str, bytes]) -> Dict[str, bytes]:
+                        originals: Mapping[str, bytes]) -> dict[str, bytes]:
     """Returns kit.originals() as it is with this lab at the level `open`."""
     starting = files(root, folder)
     return {**{name: content for name, content in originals.items()
@@ -120,7 +120,7 @@ def is_of_skeleton(folder: str, name: str) -> bool:
         file.endswith(".c") or file in private_headers(folder))
 
 
-def _public_stubs(root: pathlib.Path, folder: str) -> List[str]:
+def _public_stubs(root: pathlib.Path, folder: str) -> list[str]:
     """Returns the lab's public functions, in the order of the headers."""
     sources = {name: content.decode(errors="replace")
                for name, content in sorted(kit.originals(root).items())}

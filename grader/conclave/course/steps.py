@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from dataclasses import dataclass, replace
-from typing import List, Mapping, Optional, Sequence, Tuple
+from typing import Mapping, Sequence
 
 from basics.lab_names import name_of
 
@@ -21,11 +21,11 @@ class Step:
 
     task: tasks.Task
     folder: str              # of its lab: "2-election"
-    stack: Tuple[str, ...]   # that lab's directory and those below it
-    new_code: Tuple[Function, ...]  # the functions that no earlier task has
+    stack: tuple[str, ...]   # that lab's directory and those below it
+    new_code: tuple[Function, ...]  # the functions that no earlier task has
     round: int = NO_ROUND
     milestone: str = ""      # in Markdown
-    chapter: Optional[chapters.Chapter] = None
+    chapter: chapters.Chapter | None = None
     deadline: str = ""       # the title of the section that assigns it
     section: str = ""        # the same, if the course divides its lab
     is_assigned: bool = True  # False: the course ends before it, or drops it
@@ -60,7 +60,7 @@ class Step:
         return self.task.subject
 
 
-def in_rounds(route: Sequence[Step], ranks: Mapping[str, int]) -> List[Step]:
+def in_rounds(route: Sequence[Step], ranks: Mapping[str, int]) -> list[Step]:
     """The first round ends with the last step that the first store needs. A
     chapter's opening and its milestones describe that store, so they are
     shown only where they are true. `ranks` is chapters.ranks() by id."""

@@ -10,8 +10,7 @@ A text such as "colour = blue" matches only log entries of the current story.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import (TYPE_CHECKING, Any, Callable, Dict, List, Mapping,
-                    Sequence, Set, Tuple)
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence
 
 from ..common.resp import RespError
 from . import observations as seen
@@ -39,7 +38,7 @@ class NodeState:
     term: int = 0
     serves: bool = False       # it is a confirmed leader, or needs none
     columns: Mapping[str, Any] = field(default_factory=dict)
-    log: List[Entry] = field(default_factory=list)  # its last known entries
+    log: list[Entry] = field(default_factory=list)  # its last known entries
     replies: Sequence[Any] = ()  # to `LabDemo.overview_commands`
     has_crashed: bool = False    # it has exited by itself
 
@@ -48,26 +47,26 @@ class NodeState:
 class State:
     """The cluster, and what the current step has printed."""
 
-    nodes: Dict[int, NodeState]
+    nodes: dict[int, NodeState]
     load: Mapping[str, Any] = field(default_factory=dict)  # load.py's facts
-    cut: Set[Tuple[int, int]] = field(default_factory=set)  # (from, to)
+    cut: set[tuple[int, int]] = field(default_factory=set)  # (from, to)
     output: str = ""
     names: Mapping[str, int] = field(default_factory=dict)
     overview: Overview = field(default_factory=Overview)
     # The part of the output that nodes have sent, with the command of each.
-    replies: Sequence[Tuple[str, str]] = ()
+    replies: Sequence[tuple[str, str]] = ()
     values: Sequence[Any] = ()        # those replies, as RESP decodes them
     requests: Sequence[Request] = ()  # the latest, including the viewer's
     was_load_intact: bool = False     # it has read all its writes back
 
-    def ids(self, names: str) -> List[int]:
+    def ids(self, names: str) -> list[int]:
         """The nodes that are named; all of them for "all"."""
         if names == "all":
             return list(self.nodes)
         return [int(name) if name.isdigit() else self.names[name]
                 for name in names.split()]
 
-    def of(self, names: str) -> List[NodeState]:
+    def of(self, names: str) -> list[NodeState]:
         return [self.nodes[node] for node in self.ids(names)]
 
 

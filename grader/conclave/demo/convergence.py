@@ -4,7 +4,7 @@ node's reply proves nothing about the other nodes."""
 from __future__ import annotations
 
 import asyncio
-from typing import Dict, Mapping, Sequence, Set
+from typing import Mapping, Sequence
 
 from ..common.patience import Patience
 from ..observed.history import listed
@@ -16,10 +16,10 @@ _POLL_S = 0.5
 
 
 async def audit(addresses: Sequence[str], command: Sequence[str],
-                writes: Set[bytes]) -> str:
+                writes: set[bytes]) -> str:
     """Waits for the writes to reach all nodes, which are numbered from 1."""
     patience = Patience(_LIMIT_S, _REPLY_S)
-    missing: Dict[int, Set[bytes]] = {}
+    missing: dict[int, set[bytes]] = {}
 
     async def ask(node: int, line: Line) -> None:
         try:
@@ -37,7 +37,7 @@ async def audit(addresses: Sequence[str], command: Sequence[str],
 
 
 def summary(write_count: int, node_count: int,
-            missing: Mapping[int, Set[bytes]]) -> str:
+            missing: Mapping[int, set[bytes]]) -> str:
     """`missing` has an item for each node that answered."""
     complete = [node for node in sorted(missing) if not missing[node]]
     silent = [node for node in range(1, node_count + 1) if node not in missing]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pathlib
-from typing import Callable, Dict, Sequence
+from typing import Callable, Sequence
 
 from ..diagnosis.bug import show
 from ..processes import backtrace
@@ -24,9 +24,9 @@ class Crashes:
         self._code = code
         self._programs = programs
         self._say = say
-        self._loops: Dict[int, LogLine] = {}  # each node's last reported one
+        self._loops: dict[int, LogLine] = {}  # each node's last reported one
         # Of crashed nodes: "state.c:12", or "".
-        self.places: Dict[int, str] = {}
+        self.places: dict[int, str] = {}
 
     def ended(self, node: int, cause: str) -> None:
         self.places[node] = self._report(node, cause)

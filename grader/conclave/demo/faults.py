@@ -7,7 +7,7 @@ one list, so that none of them can omit a fault.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Collection, Dict, List, Mapping, Sequence
+from typing import Collection, Mapping, Sequence
 
 from ..observed.frames import method_name
 from ..reports.lanes import Faults, Link, links_text
@@ -27,13 +27,13 @@ class Fault:
 
 
 def in_force(network: Faults, delays_ms: Mapping[int, int],
-             disks_ms: Mapping[int, int]) -> List[Fault]:
+             disks_ms: Mapping[int, int]) -> list[Fault]:
     """`delays_ms` and `disks_ms` have what was added at each node."""
     found = _cuts(network)
     for delay_ms, nodes in _nodes_by_value(delays_ms).items():
         links = [link for link in network.links if set(link) & set(nodes)]
         found.append(_at_nodes(DELAY, f"delay +{delay_ms} ms", nodes, links))
-    withheld: Dict[int, List[Link]] = {}
+    withheld: dict[int, list[Link]] = {}
     for link in network.links:
         for method in network.withheld(link):
             withheld.setdefault(method, []).append(link)
@@ -46,8 +46,8 @@ def in_force(network: Faults, delays_ms: Mapping[int, int],
     return found
 
 
-def _nodes_by_value(values: Mapping[int, int]) -> Dict[int, List[int]]:
-    nodes: Dict[int, List[int]] = {}
+def _nodes_by_value(values: Mapping[int, int]) -> dict[int, list[int]]:
+    nodes: dict[int, list[int]] = {}
     for node, value in sorted(values.items()):
         if value:
             nodes.setdefault(value, []).append(node)
@@ -60,7 +60,7 @@ def _at_nodes(kind: str, label: str, nodes: Sequence[int],
     return Fault(kind, label, f"{unit} {listed(nodes)}: {label}", nodes, links)
 
 
-def _cuts(network: Faults) -> List[Fault]:
+def _cuts(network: Faults) -> list[Fault]:
     """The partition, and the cuts inside its sides. The nodes of the largest
     side do not show the partition."""
     sides = network.sides()
@@ -87,7 +87,7 @@ def sides_text(network: Faults) -> str:
                       for side in sorted(network.sides(), key=len))
 
 
-def at(faults: Sequence[Fault], nodes: Collection[int]) -> List[Fault]:
+def at(faults: Sequence[Fault], nodes: Collection[int]) -> list[Fault]:
     """The faults that some of these nodes show."""
     return [fault for fault in faults if set(fault.nodes) & set(nodes)]
 
@@ -100,7 +100,7 @@ def summary(faults: Sequence[Fault]) -> str:
     return ", ".join(kinds)
 
 
-def clauses(faults: Sequence[Fault]) -> List[str]:
+def clauses(faults: Sequence[Fault]) -> list[str]:
     """A sentence with all of them in full, if there are any."""
     if not faults:
         return []

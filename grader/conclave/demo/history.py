@@ -8,7 +8,7 @@ import time
 from collections import deque
 from dataclasses import replace
 from operator import attrgetter
-from typing import Callable, Deque, Dict, Iterator, List, Optional, Set, Tuple
+from typing import Callable, Iterator
 
 from ..picture.space_time import MOST_EVENTS, Event, SpaceTime
 from ..picture.tag_rows import Tag
@@ -28,8 +28,8 @@ _TIME = attrgetter("time_us")
 _LIVES = {"kill": "crash", "end": "crash", "pause": "pause",
           "start": "restart", "resume": "resume"}
 
-_Labelled = Tuple[Message, Optional[Tag]]
-_Command = Tuple[int, Request, str]  # its start with "", or its end and reply
+_Labelled = tuple[Message, Tag | None]
+_Command = tuple[int, Request, str]  # its start with "", or its end and reply
 
 
 def _two_lines(text: str) -> str:
@@ -45,10 +45,10 @@ class History:
         self._lab, self._sight = lab, sight
         self._since_us = 0
         self._on_error = on_error
-        self._messages: Deque[_Labelled] = deque(maxlen=MOST_EVENTS)
-        self._commands: Deque[_Command] = deque(maxlen=MOST_EVENTS)
-        self._all_messages: Deque[Message] = deque(maxlen=_KEPT_MESSAGES)
-        self._faults: Deque[Event] = deque(maxlen=MOST_EVENTS)
+        self._messages: deque[_Labelled] = deque(maxlen=MOST_EVENTS)
+        self._commands: deque[_Command] = deque(maxlen=MOST_EVENTS)
+        self._all_messages: deque[Message] = deque(maxlen=_KEPT_MESSAGES)
+        self._faults: deque[Event] = deque(maxlen=MOST_EVENTS)
         self._lives = Lives()
 
     def clear(self) -> None:
@@ -61,7 +61,7 @@ class History:
         self._messages.clear()
         self._commands.clear()
 
-    def _tag(self, message: Message) -> Optional[Tag]:
+    def _tag(self, message: Message) -> Tag | None:
         """The lab labels only what can be decoded, and is no error."""
         if not self._lab.diagram_label:
             return None
@@ -112,8 +112,8 @@ class History:
         return transit._replace(sent_us=transit.sent_us + offset_us,
                                 ended_us=transit.ended_us + offset_us)
 
-    def diagram(self, draw_own: Optional[Draw],
-                is_busy: bool) -> Optional[SpaceTime]:
+    def diagram(self, draw_own: Draw | None,
+                is_busy: bool) -> SpaceTime | None:
         """The times of a lab's own events are the wall clock's."""
         offset_us = 0
         if draw_own:
@@ -142,7 +142,7 @@ class History:
                    if self._lives.since(node, left_us)[0][1] not in RUNNING]
         return SpaceTime(events, own.note, stopped)
 
-    def _command_events(self) -> List[Event]:
+    def _command_events(self) -> list[Event]:
         events = []
         for time_us, request, outcome in self._commands:
             command, reply = self._lab.request_text(" ".join(request.words),
@@ -153,12 +153,12 @@ class History:
                     "a client's command, and the reply")))
         return events
 
-    def _message_events(self) -> List[Event]:
+    def _message_events(self) -> list[Event]:
         """A prompt reply's box is also where its request arrives."""
-        events: List[Event] = []
+        events: list[Event] = []
         # Each node's latest request, and its receivers.
-        sends: Dict[int, Tuple[Optional[Event], Set[int]]] = {}
-        arrivals: Dict[Tuple[int, int], Event] = {}  # of requests, by call
+        sends: dict[int, tuple[Event | None, set[int]]] = {}
+        arrivals: dict[tuple[int, int], Event] = {}  # of requests, by call
         for message, tag in self._without_lost_retries():
             transit, (sender, receiver) = self._transit(message), message.link
             send = Event(sender, transit.sent_us, tag)
@@ -184,7 +184,7 @@ class History:
 
     def _without_lost_retries(self) -> Iterator[_Labelled]:
         """A retry repeats its request, with no new command at its sender."""
-        lost_us: Dict[Tuple[Link, str, str], int] = {}
+        lost_us: dict[tuple[Link, str, str], int] = {}
         starts = [(at_us, request.node)
                   for at_us, request, outcome in self._commands if not outcome]
         for message, tag in self._messages:

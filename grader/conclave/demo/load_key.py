@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any, Set
+from typing import Any
 
 _GAP = 1_000  # between the numbers of two loads
 
@@ -17,7 +17,7 @@ class LoadKey:
     highest: int = 0  # number that was sent or read
     acknowledged: int = 0  # the value of the latest acknowledged write
     # Writes without a reply may still take effect after later ones.
-    unanswered: Set[int] = field(default_factory=set)
+    unanswered: set[int] = field(default_factory=set)
     loss: str = ""  # the first evidence of one
     earlier: range = range(0)  # numbers that an earlier load may still write
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Mapping, Sequence
 
 from basics.lab_names import name_of
 
@@ -22,7 +22,7 @@ _FATAL_CALL = re.compile(r'\bnode_fatal\(\s*"([^"\\%][^"\\]*)')
 _CONVERSION = re.compile(r"%[-.*\dlhz]*[a-z]?")
 
 # By a lab's directory name: where its files are, and their contents.
-Stages = Mapping[str, Tuple[pathlib.Path, Mapping[str, bytes]]]
+Stages = Mapping[str, tuple[pathlib.Path, Mapping[str, bytes]]]
 
 
 class Code:
@@ -31,14 +31,14 @@ class Code:
     ):
         """The nodes run the authors' code in turn."""
         self._authors = authors
-        self.unwritten: List[Requirement] = []
+        self.unwritten: list[Requirement] = []
         for stages in authors:
             for folder, (_, files) in stages.items():
                 self.unwritten += _unwritten(
                     requirements, name_of(folder), files
                 )
 
-    def missing_for(self, words: Sequence[str]) -> Optional[Requirement]:
+    def missing_for(self, words: Sequence[str]) -> Requirement | None:
         """The last unwritten step that a command needs."""
         line = " ".join(re.sub(r"\s", "_", word) or "_" for word in words)
         for requirement in reversed(self.unwritten):
@@ -48,14 +48,14 @@ class Code:
                 return requirement
         return None
 
-    def labs_of(self, node: int) -> List[str]:
+    def labs_of(self, node: int) -> list[str]:
         """Those that a node runs from its author's directory."""
         return list(map(name_of, self._stages(node)))
 
     def _stages(self, node: int) -> Stages:
         return self._authors[(node - 1) % len(self._authors)]
 
-    def place_in(self, node: int, text: str) -> Optional[Place]:
+    def place_in(self, node: int, text: str) -> Place | None:
         """The first line of the node's lab code that a text names, or else the
         only call of node_fatal that can have printed the text."""
         stages = self._stages(node)
@@ -66,7 +66,7 @@ class Code:
         return places[0] if places else None
 
 
-def _fatal_calls(stages: Stages, text: str) -> List[str]:
+def _fatal_calls(stages: Stages, text: str) -> list[str]:
     """Those whose format starts like the message, as "5-kv/state.c:12"."""
     calls = []
     for folder, (_, files) in stages.items():
@@ -82,10 +82,10 @@ def _fatal_calls(stages: Stages, text: str) -> List[str]:
 
 def _unwritten(
     requirements: Sequence[Requirement], lab: str, files: Mapping[str, bytes]
-) -> List[Requirement]:
+) -> list[Requirement]:
     """The lab's steps after the last one whose name the code uses. Code that
     is further along may do without a name, as in a `default:` case."""
-    names: Set[str] = set()
+    names: set[str] = set()
     for file, content in files.items():
         if file.endswith(".c"):
             names.update(
@@ -93,7 +93,7 @@ def _unwritten(
                     r"\w+", without_comments(content.decode(errors="replace"))
                 )
             )
-    unwritten: List[Requirement] = []
+    unwritten: list[Requirement] = []
     for requirement in requirements:
         if names and requirement.step.startswith(f"{lab}/"):
             unwritten = (

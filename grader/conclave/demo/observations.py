@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Callable, Dict, List
+from typing import TYPE_CHECKING, Callable
 
 from .words import listed
 
@@ -14,7 +14,7 @@ _MAX_REPLIES = 4  # of a step
 
 def _by_node(state: State, describe: Callable[[NodeState], str]) -> str:
     """Groups the nodes that have the same description."""
-    groups: Dict[str, List[int]] = {}
+    groups: dict[str, list[int]] = {}
     for number, node in state.nodes.items():
         groups.setdefault(describe(node), []).append(number)
     return "; ".join(

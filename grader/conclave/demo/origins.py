@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import pathlib
-from typing import List, Mapping, NamedTuple, Sequence
+from typing import Mapping, NamedTuple, Sequence
 
 from basics import lab_names
 
@@ -16,14 +16,14 @@ from ..submissions.submission import BadSubmission, Submission
 
 
 class Mix(NamedTuple):
-    given: List[str]  # the labs that come from the reference solution
+    given: list[str]  # the labs that come from the reference solution
     title: str  # "labs/ (reference: lab 3)"
-    notices: List[str]
+    notices: list[str]
 
 
 def parse(
     root: pathlib.Path, lab: Lab, labs: Mapping[str, Lab], text: str
-) -> List[str]:
+) -> list[str]:
     """The labs that REFERENCE names. Raises BadSubmission."""
     names = []
     for word in text.replace(",", " ").split():

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from typing import Callable, Dict, Mapping
+from typing import Callable, Mapping
 
 from .client import Line
 from .loading import LoadProcess
@@ -26,7 +26,7 @@ class Outsiders:
         self._load = load
         self._say = say
         # The highest so far. Bytes in transit lower a surplus for a while.
-        self._surpluses: Dict[int, int] = dict.fromkeys(addresses, 0)
+        self._surpluses: dict[int, int] = dict.fromkeys(addresses, 0)
         self._resumed_s = self._warned_s = -math.inf
 
     def _surplus(self, node: int) -> int:

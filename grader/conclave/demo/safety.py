@@ -12,7 +12,7 @@ import os
 import shlex
 import time
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Set
+from typing import Any, Callable, Iterable, Sequence
 
 from ..common.resp import RespError
 from ..course.spec import Lab
@@ -47,16 +47,16 @@ _READ_RULE = "a read returns the latest acknowledged write"
 class Write:
     """A typed one."""
 
-    words: List[str]
+    words: list[str]
     # The writes of each entry that may have written its key while it was in
     # flight. The first `earlier` ones preceded any attempt that took effect.
-    entries: List[Optional[List[Effect]]] = field(default_factory=list)
+    entries: list[list[Effect] | None] = field(default_factory=list)
     earlier: int = 0
-    value: Optional[bytes] = None  # that it left
+    value: bytes | None = None  # that it left
     may_expire: bool = False  # it has kept any expiry time of its key
 
 
-def _may_write(writes: Optional[Iterable[Effect]], key: str) -> bool:
+def _may_write(writes: Iterable[Effect] | None, key: str) -> bool:
     return writes is None or any(
         not write.keys or key in write.keys for write in writes
     )
@@ -66,12 +66,12 @@ class TypedWrites:
     """What the prompt knows about the keys that it wrote."""
 
     def __init__(self) -> None:
-        self.latest: Dict[str, Write] = {}
-        self.in_flight: List[Write] = []
+        self.latest: dict[str, Write] = {}
+        self.in_flight: list[Write] = []
         # All writes in the log; None once some are unknown.
-        self._known: Optional[Set[Effect]] = set()
+        self._known: set[Effect] | None = set()
 
-    def begin(self, words: List[str]) -> Write:
+    def begin(self, words: list[str]) -> Write:
         key = words[1]
         if key in self.latest:
             may_expire = self.latest[key].may_expire
@@ -80,7 +80,7 @@ class TypedWrites:
         self.in_flight.append(Write(words, may_expire=may_expire))
         return self.in_flight[-1]
 
-    def applied(self, writes: Optional[List[Effect]]) -> None:
+    def applied(self, writes: list[Effect] | None) -> None:
         """Takes an entry's writing commands; None if they are unknown."""
         for key in list(self.latest):
             if _may_write(writes, key):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Callable, Collection, Dict, Iterator, Optional, Tuple
+from typing import Callable, Collection, Iterator
 
 from ..picture.messages import Message
 from ..picture.view import MessageView
@@ -12,10 +12,10 @@ from ..reports.lanes import Link
 class StepMessages:
     def __init__(self, label_of: Callable[[Message], str]):
         self._label_of = label_of
-        self.began_us: Optional[int] = None  # None outside a step
-        self._latest: Dict[Tuple[Link, str], Message] = {}  # by link and label
+        self.began_us: int | None = None  # None outside a step
+        self._latest: dict[tuple[Link, str], Message] = {}  # by link and label
 
-    def reset(self, began_us: Optional[int]) -> None:
+    def reset(self, began_us: int | None) -> None:
         self.began_us = began_us
         self._latest.clear()
 

@@ -7,7 +7,7 @@ and a crashed one never does.
 from __future__ import annotations
 
 from bisect import bisect_right
-from typing import Callable, Dict, List, NamedTuple, Sequence, Tuple
+from typing import Callable, NamedTuple, Sequence
 
 from ..picture.space_time import MOST_EVENTS, SpaceTime
 from ..picture.messages import Message
@@ -31,13 +31,13 @@ class Lives:
     """When each node started, paused, resumed and ended."""
 
     def __init__(self) -> None:
-        self.changes: Dict[int, List[Tuple[int, str]]] = {}
+        self.changes: dict[int, list[tuple[int, str]]] = {}
 
     def add(self, node: int, time_us: int, kind: str) -> None:
         earlier = self.changes.get(node, [])[-MOST_EVENTS:]
         self.changes[node] = [*earlier, (time_us, kind)]
 
-    def since(self, node: int, time_us: int) -> List[Tuple[int, str]]:
+    def since(self, node: int, time_us: int) -> list[tuple[int, str]]:
         """The last change up to that time, and all later ones."""
         changes = [(0, "start"), *self.changes.get(node, ())]
         return changes[max(0, bisect_right(changes, (time_us, "~")) - 1):]

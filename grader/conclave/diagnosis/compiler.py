@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from typing import List, Optional, Sequence
+from typing import Sequence
 
 from ..common import warning_cost
 from .sources import Sources
@@ -20,12 +20,12 @@ _CONTEXT = re.compile(r"In file included from |[^\s:]+: (In|At) "
                       r"|\s+inlined from |In function |cc1: "
                       r"|\d+ (warning|error)s? .*generated")
 
-Message = List[str]  # the first line, the quoted code, and any notes
+Message = list[str]  # the first line, the quoted code, and any notes
 
 
-def messages(text: str, level: str) -> List[Message]:
+def messages(text: str, level: str) -> list[Message]:
     """All "error" or all "warning" messages, each once."""
-    found: List[Message] = []
+    found: list[Message] = []
     current: Message = []
     for line in text.replace(os.getcwd() + os.sep, "").splitlines():
         head = _HEAD.match(line)
@@ -50,9 +50,9 @@ def rows(lines: Sequence[str]) -> int:
 
 
 def first_that_fit(found: Sequence[Message], most: int, name: str
-                   ) -> List[str]:
+                   ) -> list[str]:
     """The first messages in about so many rows, and a count of the others."""
-    lines: List[str] = []
+    lines: list[str] = []
     for number, message in enumerate(found):
         left = len(found) - number
         room = most - rows(lines) - (left > 1)
@@ -66,7 +66,7 @@ def first_that_fit(found: Sequence[Message], most: int, name: str
     return lines
 
 
-def errors(text: str, sources: Optional[Sources] = None) -> List[str]:
+def errors(text: str, sources: Sources | None = None) -> list[str]:
     """The first errors. Later ones often follow from them."""
     found = messages(text, "error")
     if found and sources:
@@ -74,7 +74,7 @@ def errors(text: str, sources: Optional[Sources] = None) -> List[str]:
     return first_that_fit(found, MAX_ERROR_ROWS, "error")
 
 
-def _with_cause(found: List[Message], sources: Sources) -> List[Message]:
+def _with_cause(found: list[Message], sources: Sources) -> list[Message]:
     """Adds a note to the first error, if the source shows its cause."""
     from . import misplaced  # Code that compiles does not need it.
     first, *others = found

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import re
 import subprocess
-from typing import Collection, Dict, FrozenSet, List, NamedTuple, Sequence
+from typing import Collection, NamedTuple, Sequence
 
 from ..worlds import replay
 
@@ -28,7 +28,7 @@ class Line(NamedTuple):
 
 
 def measure(node: pathlib.Path, replays: Sequence[replay.Replay]
-            ) -> List[FrozenSet[Event]]:
+            ) -> list[frozenset[Event]]:
     """The events of each replay. GraderError."""
     end, text = replay.run(
         [*replays[0].simulator, "cover", str(node)],
@@ -42,7 +42,7 @@ def measure(node: pathlib.Path, replays: Sequence[replay.Replay]
     return [frozenset(map(events.__getitem__, one)) for one in answers]
 
 
-def locate(node: pathlib.Path, offsets: Collection[int]) -> Dict[int, Line]:
+def locate(node: pathlib.Path, offsets: Collection[int]) -> dict[int, Line]:
     """Leaves out the offsets that addr2line does not know. OSError."""
     # An offset is a return address, so it is just after the probe's call.
     output = subprocess.run(

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Sequence
 
 from ..common.defects import Defect
 from ..common.failure import CRASHED
@@ -79,13 +79,13 @@ def blamed(test: TestResult, bug: Bug) -> TestResult:
         line_hint=bug.line_hint)
 
 
-def distinct(bugs: Sequence[Bug], explained: Sequence[Bug]) -> List[Bug]:
+def distinct(bugs: Sequence[Bug], explained: Sequence[Bug]) -> list[Bug]:
     """Each bug that is not explained yet, once. Leaks come last, and not at
     all if the block's uninitialized contents already have a warning."""
     seen = {(bug.kind, bug.place) for bug in explained} | {
         (LEAK, bug.history.get("allocated")) for bug in bugs
         if bug.kind == UNINITIALIZED}
-    found: Dict[Tuple[str, Optional[Place]], Bug] = {}
+    found: dict[tuple[str, Place | None], Bug] = {}
     for bug in bugs:
         if (bug.kind, bug.place) not in seen:
             found.setdefault((bug.kind, bug.place), bug)
@@ -94,7 +94,7 @@ def distinct(bugs: Sequence[Bug], explained: Sequence[Bug]) -> List[Bug]:
 
 def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
              notices: Sequence[str], most: int, has_hint: bool = True
-             ) -> List[str]:
+             ) -> list[str]:
     """The warnings of a grade, in about so many rows."""
     last = [line for text in notices for line in _wrap(text)]
     memory = _memory_warnings(bugs, most - (4 if compiled else 0) - len(last),
@@ -107,7 +107,7 @@ def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
 
 
 def _memory_warnings(bugs: Sequence[Bug], most: int, has_hint: bool
-                     ) -> List[str]:
+                     ) -> list[str]:
     """The first bug in full, and one line for each of the next three."""
     if not bugs:
         return []
@@ -126,7 +126,7 @@ def _memory_warnings(bugs: Sequence[Bug], most: int, has_hint: bool
     return head + lines + (hint if fits else []) + more
 
 
-def _wrap(text: str, indent: str = "") -> List[str]:
+def _wrap(text: str, indent: str = "") -> list[str]:
     return textwrap.wrap(text, compiler.COLUMNS - 2, initial_indent=indent,
                          subsequent_indent="  ", break_on_hyphens=False,
                          break_long_words=False)

@@ -12,7 +12,7 @@ same warnings on every machine.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Callable, List, Optional, Sequence, Set
+from typing import Callable, Sequence
 
 from ..common.failure import CRASHED, GraderError
 from ..course.results import TestResult
@@ -43,8 +43,8 @@ class Job:
     build: MemcheckBuild
     scripts: Sequence[Replay]         # of all its scripted tests
     randomized: Sequence[Rerun]       # a few seeds of its randomized tests
-    failure: Optional[TestResult]     # that the report will explain
-    failed_run: Optional[Rerun]       # repeats that failure
+    failure: TestResult | None     # that the report will explain
+    failed_run: Rerun | None       # repeats that failure
 
 
 @dataclass
@@ -53,11 +53,11 @@ class MemoryChecks:
 
     sources: Sources
     on_step: Callable[[str], None]
-    bugs: List[Bug] = field(default_factory=list)
-    notices: List[str] = field(default_factory=list)  # what was not checked
-    unavailable: List[str] = field(default_factory=list)  # ASAN, VALGRIND
+    bugs: list[Bug] = field(default_factory=list)
+    notices: list[str] = field(default_factory=list)  # what was not checked
+    unavailable: list[str] = field(default_factory=list)  # ASAN, VALGRIND
 
-    def check(self, job: Job) -> Optional[Bug]:
+    def check(self, job: Job) -> Bug | None:
         """Adds to bugs. Returns the bug in the failure's own run, if any."""
         known = len(self.bugs)
         suspect = self._attempt(ASAN, lambda: self._sanitize(job))
@@ -67,8 +67,8 @@ class MemoryChecks:
                      and bug.test == job.failure.name and bug.kind != LEAK),
                     None)
 
-    def _attempt(self, tool: str, run: Callable[[], Optional[Rerun]]
-                 ) -> Optional[Rerun]:
+    def _attempt(self, tool: str, run: Callable[[], Rerun | None]
+                 ) -> Rerun | None:
         """A tool that does not work is reported once and then left out."""
         if tool in self.unavailable:
             return None
@@ -85,13 +85,13 @@ class MemoryChecks:
         if text not in self.notices:
             self.notices.append(text)
 
-    def _sanitize(self, job: Job) -> Optional[Rerun]:
+    def _sanitize(self, job: Job) -> Rerun | None:
         """Returns a run that may have used uninitialized memory."""
         self.on_step("checking memory with AddressSanitizer")
         tool = sanitizer.Sanitizer(*job.build.make(ASAN))
         others = [one for one in job.scripts
                   if not job.failure or one.test != job.failure.name]
-        suspect: Optional[Rerun] = None
+        suspect: Rerun | None = None
         for rerun in (job.failed_run, Rerun(sample(others, SANITIZER_STEPS)),
                       *job.randomized):
             if rerun is None or not rerun.replays:
@@ -140,7 +140,7 @@ class MemoryChecks:
             self._notice(DEPENDS_ON_MEMORY.format(job.failure.name))
         return differs
 
-    def _valgrind(self, job: Job, suspect: Optional[Rerun]) -> None:
+    def _valgrind(self, job: Job, suspect: Rerun | None) -> None:
         is_routine = len(job.scripts) >= MANY_TESTS
         if suspect is None and not is_routine:
             return
@@ -162,9 +162,9 @@ class MemoryChecks:
             self.bugs.append(bug)
 
 
-def sample(scripts: Sequence[Replay], steps: int) -> List[Replay]:
+def sample(scripts: Sequence[Replay], steps: int) -> list[Replay]:
     """As many scripts as fit into so many steps, in their original order."""
-    chosen: Set[Replay] = set()
+    chosen: set[Replay] = set()
     for one in sorted(scripts, key=lambda one: one.steps):
         steps -= one.steps
         if steps < 0 and chosen:

@@ -7,7 +7,7 @@ compiler's wording, so gcc and clang get the same ones.
 from __future__ import annotations
 
 import re
-from typing import List, NamedTuple, Optional
+from typing import NamedTuple
 
 from ..common import c_source
 
@@ -30,7 +30,7 @@ def _line_at(code: str, offset: int) -> int:
     return code.count("\n", 0, offset) + 1
 
 
-def unclosed(source: str, line: int) -> Optional[Note]:
+def unclosed(source: str, line: int) -> Note | None:
     """A string or a comment that starts by this line, and swallows code."""
     for found in c_source.COMMENT.finditer(source):
         for pattern, text in _UNCLOSED.items():
@@ -40,10 +40,10 @@ def unclosed(source: str, line: int) -> Optional[Note]:
     return None
 
 
-def unbalanced(source: str) -> Optional[Note]:
+def unbalanced(source: str) -> Note | None:
     """A brace without a partner, which also causes the file's later errors."""
     code = c_source.code_of(source)
-    opened: List[int] = []
+    opened: list[int] = []
     for brace in re.finditer("[{}]", code):
         if brace[0] == "{":
             opened.append(brace.start())
@@ -97,7 +97,7 @@ def _likely_block(code: str, start: int) -> str:
     return ""
 
 
-def at_error(source: str, line: int) -> Optional[Note]:
+def at_error(source: str, line: int) -> Note | None:
     """A misplaced or misused function that a line defines or names."""
     code = c_source.code_of(source)
     lines = code.split("\n")
@@ -121,7 +121,7 @@ def at_error(source: str, line: int) -> Optional[Note]:
 
 
 def _misuse(code: str, line: int, name: str, used: c_source.Function,
-            user: c_source.Function) -> Optional[Note]:
+            user: c_source.Function) -> Note | None:
     # Another file may declare a function that is not static.
     if used.first > line and used.is_static \
             and not re.search(rf"\b{name}\b", code[:user.start]):

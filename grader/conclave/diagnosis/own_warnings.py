@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import re
-from typing import Dict, List
 
 from . import compiler
 from .compiler import Message
@@ -21,7 +20,7 @@ _GENERATED = re.compile(r"\.prelude$|(^|/)kits_[^/]*$")
 _LIBRARIES = ("handout/", "/usr/")
 
 
-def in_output(text: str, build: str) -> List[Message]:
+def in_output(text: str, build: str) -> list[Message]:
     """`build` is the build directory, as the compiler's output names it."""
     text = text.replace(os.getcwd() + os.sep, "")
     callers = _callers(text)
@@ -36,10 +35,10 @@ def in_output(text: str, build: str) -> List[Message]:
     return warnings
 
 
-def _callers(text: str) -> Dict[str, str]:
+def _callers(text: str) -> dict[str, str]:
     """Maps each warning in an inline function of the kit or of libc to the
     place of the call."""
-    callers: Dict[str, str] = {}
+    callers: dict[str, str] = {}
     caller = ""
     for line in text.splitlines():
         inlined, head = _INLINED.match(line), _LINE.match(line)
@@ -53,7 +52,7 @@ def _callers(text: str) -> Dict[str, str]:
     return callers
 
 
-def _without_first(message: Message) -> List[str]:
+def _without_first(message: Message) -> list[str]:
     """The notes, without the warning and the code that it quotes."""
     for at, line in enumerate(message):
         if at and _LINE.match(line):

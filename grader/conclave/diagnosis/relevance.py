@@ -12,14 +12,14 @@ from __future__ import annotations
 import math
 import re
 from collections import Counter
-from typing import Dict, FrozenSet, Mapping, NamedTuple, Sequence, Set, Tuple
+from typing import Mapping, NamedTuple, Sequence
 
 from ..common.c_source import code_of, functions_in
 
 MAX_FACTOR = 10.0  # for the tasks, and again for the terms
 _STEM_LETTERS = 5
 
-Name = Tuple[str, str]  # of a file and a function
+Name = tuple[str, str]  # of a file and a function
 
 
 class Topic(NamedTuple):
@@ -27,11 +27,11 @@ class Topic(NamedTuple):
 
     title: str = ""  # of the reported test, with its name
     # The functions of each failing test's task; the reported test's first.
-    tasks: Sequence[FrozenSet[str]] = ()
-    assigned: FrozenSet[str] = frozenset()  # the functions of all tasks
+    tasks: Sequence[frozenset[str]] = ()
+    assigned: frozenset[str] = frozenset()  # the functions of all tasks
 
 
-def weights(topic: Topic, sources: Mapping[str, str]) -> Dict[Name, float]:
+def weights(topic: Topic, sources: Mapping[str, str]) -> dict[Name, float]:
     """A positive factor for each function in the sources."""
     bodies = {}
     for file, text in sources.items():
@@ -48,12 +48,12 @@ def weights(topic: Topic, sources: Mapping[str, str]) -> Dict[Name, float]:
             * math.sqrt(len(lines)) for name, lines in bodies.items()}
 
 
-def _task_shares(topic: Topic, identifiers: Mapping[Name, Set[str]]
-                 ) -> Dict[str, float]:
+def _task_shares(topic: Topic, identifiers: Mapping[Name, set[str]]
+                 ) -> dict[str, float]:
     """The share of the failing tests whose task has each function. A task
     includes the helpers that it uses, unless another task assigns them."""
     shares = {function: 0.0 for _, function in identifiers}
-    helpers: Dict[str, Set[str]] = {function: set() for function in shares}
+    helpers: dict[str, set[str]] = {function: set() for function in shares}
     for (_, function), used in identifiers.items():
         helpers[function] |= {one for one in used - topic.assigned
                               if one in shares}
@@ -67,19 +67,19 @@ def _task_shares(topic: Topic, identifiers: Mapping[Name, Set[str]]
     return shares
 
 
-def _stems(text: str) -> Set[str]:
+def _stems(text: str) -> set[str]:
     return {word.lower().rstrip("s")[:_STEM_LETTERS]
             for word in re.findall("[A-Z]?[a-z]{3,}|[A-Z]{3,}", text)}
 
 
-def _similarities(title: str, identifiers: Mapping[Name, Set[str]]
-                  ) -> Dict[Name, float]:
+def _similarities(title: str, identifiers: Mapping[Name, set[str]]
+                  ) -> dict[Name, float]:
     """Cosine similarity with inverse document frequencies; the best is 1."""
     stems = {name: _stems(" ".join(used))
              for name, used in identifiers.items()}
     counts = Counter(stem for own in stems.values() for stem in own)
 
-    def squares(some: Set[str]) -> float:
+    def squares(some: set[str]) -> float:
         return math.fsum(math.log(len(stems) / counts[one]) ** 2
                          for one in some)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import List, Mapping, Sequence
+from typing import Mapping, Sequence
 
 from ..worlds import replay
 from ..worlds.replay import Output, Replay
@@ -21,7 +21,7 @@ class Rerun:
     seeds: int = 1  # of the randomized test, starting with its own
 
     @property
-    def scripted(self) -> List[Replay]:
+    def scripted(self) -> list[Replay]:
         return [one for one in self.replays if one.script]
 
     @property
@@ -34,7 +34,7 @@ class Rerun:
         return next((one.test for one in self.replays
                      if one.script and one.script.seed == seed), self.test)
 
-    def changed(self, output: Output) -> List[Replay]:
+    def changed(self, output: Output) -> list[Replay]:
         """The replays in which the nodes did not do what they did before."""
         hashes = _HASH.findall(output.text)
         return [one for one, again in zip(self.replays, hashes)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import List
 
 from ..worlds.replay import Output
 from ..worlds.sim_end import NodeEnd
@@ -38,7 +37,7 @@ class Sanitizer:
                          self.node, _OPTIONS)
 
 
-def bugs_in(output: Output, rerun: Rerun, sources: Sources) -> List[Bug]:
+def bugs_in(output: Output, rerun: Rerun, sources: Sources) -> list[Bug]:
     """The memory bugs in the output that lead to a line of the student's."""
     bugs = []
     for seed, text in _FINDING.findall(output.text):

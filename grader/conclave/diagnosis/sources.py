@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pathlib
 import re
-from typing import Dict, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Mapping, NamedTuple
 
 from basics import sources
 
@@ -41,14 +41,14 @@ class Sources:
     """The student's files, as they were when they were compiled."""
 
     def __init__(self, stages: Mapping[
-            str, Tuple[pathlib.Path, Mapping[str, bytes]]]):
+            str, tuple[pathlib.Path, Mapping[str, bytes]]]):
         """stages maps "1-rpc" to the student's directory and its files."""
-        self._files: Dict[Tuple[str, str], Tuple[str, bytes]] = {
+        self._files: dict[tuple[str, str], tuple[str, bytes]] = {
             (stage, name): (short_path(_on_disk(folder, name)), content)
             for stage, (folder, files) in stages.items()
             for name, content in files.items()}
 
-    def places(self, text: str) -> List[Place]:
+    def places(self, text: str) -> list[Place]:
         """The student's lines that a text names, in order."""
         found = []
         for one in _PLACE.finditer(_LARGE_VALUE.sub(" ", text)):
@@ -66,7 +66,7 @@ class Sources:
         return next(content for one, content in self._files.values()
                     if one == path).decode(errors="replace")
 
-    def included(self, path: str) -> List[str]:
+    def included(self, path: str) -> list[str]:
         """The student's files next to a file that this file includes."""
         directory = os.path.dirname(path)
         known = {known for known, _ in self._files.values()}
@@ -75,20 +75,20 @@ class Sources:
         paths = [os.path.join(directory, name) for name in names]
         return [header for header in paths if header in known]
 
-    def local_array(self, place: Place) -> Optional[Place]:
+    def local_array(self, place: Place) -> Place | None:
         """The array that looks largest in the function around a line."""
         arrays = self._in_function(place, _ARRAY)
         if not arrays:
             return None
         return max(arrays, key=lambda one: _size_rank(arrays[one]["size"]))
 
-    def unset_locals(self, place: Place) -> Dict[Place, str]:
+    def unset_locals(self, place: Place) -> dict[Place, str]:
         """The variables of a line's function that have no initializer."""
         return {one: found["name"]
                 for one, found in self._in_function(place, _UNSET).items()}
 
     def _in_function(self, place: Place, pattern: re.Pattern[str]
-                     ) -> Dict[Place, re.Match[str]]:
+                     ) -> dict[Place, re.Match[str]]:
         """The lines that match a pattern in the function around a line."""
         content = next(content for path, content in self._files.values()
                        if path == place.path)

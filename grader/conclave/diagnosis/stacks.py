@@ -4,7 +4,7 @@ requests, endless loops, floods, and disk changes that were lost."""
 from __future__ import annotations
 
 import re
-from typing import List, Optional, Sequence, Tuple
+from typing import Sequence
 
 from ..common.clues import Stuck
 from ..course.results import TestResult
@@ -19,13 +19,13 @@ MIN_WAIT_MS = 500  # a younger request is probably just in flight
 _LOOP = re.compile(r"\s*(while|for|do|list_each\w*)\b")
 
 
-def unanswered(test: TestResult, sources: Sources) -> List[str]:
+def unanswered(test: TestResult, sources: Sources) -> list[str]:
     """Where requests wait in lab code, if the failure is that wait."""
     if not test.headline.waited:
         return []
     # Scripted peers may hold back a client's request while they await a frame.
     only_handlers = test.kind == PEER and test.evidence.awaited_node
-    found: List[Tuple[Stuck, List[Place]]] = []
+    found: list[tuple[Stuck, list[Place]]] = []
     for wait in test.evidence.stuck:
         stack = _calls(sources.places(wait.stack))
         if stack and wait.ms >= MIN_WAIT_MS and \
@@ -33,7 +33,7 @@ def unanswered(test: TestResult, sources: Sources) -> List[str]:
                 all(stack[0] != other[0] for _, other in found):
             found.append((wait, stack))
     found.sort(key=lambda one: -one[0].ms)
-    lines: List[str] = []
+    lines: list[str] = []
     for wait, stack in found[:MAX_REQUESTS]:
         lines += [f"after {wait.ms / 1000:.1f} s, '{wait.name}' on node "
                   f"{wait.node} is still waiting for {wait.what}",
@@ -44,7 +44,7 @@ def unanswered(test: TestResult, sources: Sources) -> List[str]:
     return lines
 
 
-def senders(test: TestResult, sources: Sources) -> List[str]:
+def senders(test: TestResult, sources: Sources) -> list[str]:
     """Where the node that floods its peers made its latest call."""
     for text in test.evidence.senders:
         stack = _calls(sources.places(text))
@@ -61,7 +61,7 @@ def _directory(place: Place) -> str:
     return place.path.rpartition("/")[0]
 
 
-def loop_heads(stack: Sequence[Place], sources: Sources) -> List[Place]:
+def loop_heads(stack: Sequence[Place], sources: Sources) -> list[Place]:
     """The loops that were running: the outermost one of each function."""
     loops = []
     for place in stack:
@@ -71,12 +71,12 @@ def loop_heads(stack: Sequence[Place], sources: Sources) -> List[Place]:
     return loops[:MAX_LOOPS]
 
 
-def loops(stack: Sequence[Place], sources: Sources) -> List[str]:
+def loops(stack: Sequence[Place], sources: Sources) -> list[str]:
     return [line for loop in loop_heads(stack, sources)
             for line in show("in the loop at", loop)]
 
 
-def _loop_around(place: Place, sources: Sources) -> Optional[Place]:
+def _loop_around(place: Place, sources: Sources) -> Place | None:
     """Goes by indentation, from a line up to the head of its function."""
     lines = sources.text(place.path).expandtabs().split("\n")[:place.line]
     loop, depth = None, None
@@ -95,7 +95,7 @@ def _loop_around(place: Place, sources: Sources) -> Optional[Place]:
     return loop
 
 
-def disk_sites(lines: Sequence[str], sources: Sources) -> List[str]:
+def disk_sites(lines: Sequence[str], sources: Sources) -> list[str]:
     """The disk summary, with call stacks reduced to the student's lines."""
     result = []
     for line in lines:
@@ -109,7 +109,7 @@ def disk_sites(lines: Sequence[str], sources: Sources) -> List[str]:
     return result
 
 
-def _calls(stack: Sequence[Place]) -> List[Place]:
+def _calls(stack: Sequence[Place]) -> list[Place]:
     """One place for each function; the optimizer may split a function."""
     return [place for at, place in enumerate(stack)
             if not at or place.function != stack[at - 1].function]

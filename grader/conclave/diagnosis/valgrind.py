@@ -7,7 +7,7 @@ import re
 import shutil
 import tempfile
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, List, Optional
+from typing import TYPE_CHECKING
 
 from ..common.defects import Defect
 from .bug import UNINITIALIZED, Bug
@@ -47,13 +47,13 @@ class Valgrind:
         """Whether uninitialized memory is used. This is faster than find."""
         return bool(self._errors(rerun, False))
 
-    def find(self, rerun: Rerun, sources: Sources) -> Optional[Bug]:
+    def find(self, rerun: Rerun, sources: Sources) -> Bug | None:
         """The first use that leads to a line of the student's. DidNotRun."""
         bugs = (bug_of(one, sources) for one in self._errors(rerun, True))
         return next((bug for bug in bugs if bug.place is not None), None)
 
     def _errors(self, rerun: Rerun, explains: bool
-                ) -> List[ElementTree.Element]:
+                ) -> list[ElementTree.Element]:
         with tempfile.TemporaryDirectory(dir=self.node.parent) as folder:
             # Valgrind reads line numbers only from nodes that are files.
             output = rerun.run([
@@ -94,7 +94,7 @@ def bug_of(error: ElementTree.Element, sources: Sources) -> Bug:
     return bug
 
 
-def _places(stack: ElementTree.Element, sources: Sources) -> List[Place]:
+def _places(stack: ElementTree.Element, sources: Sources) -> list[Place]:
     return [place for frame in stack for place in sources.places(
         "{}/{}:{} ({})".format(*(frame.findtext(name, "") for name
                                  in ("dir", "file", "line", "fn"))))]

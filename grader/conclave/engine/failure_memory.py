@@ -15,7 +15,7 @@ import hashlib
 import json
 import pathlib
 from dataclasses import replace
-from typing import List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 from basics.atomic import replace_file
 
@@ -35,7 +35,7 @@ class Remembered(NamedTuple):
     shrunk: str    # also "" if correct code could violate the rule with it
 
 
-def load(trial: Trial) -> List[Remembered]:
+def load(trial: Trial) -> list[Remembered]:
     """The failures, starting with the highest seed."""
     assert trial.memory is not None
     try:

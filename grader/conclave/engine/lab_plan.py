@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Collection, Dict, List, Mapping, Sequence, Tuple
+from typing import Collection, Mapping, Sequence
 
 from ..course.discover import Course
 from ..course.results import ON_REFERENCE, OWN
@@ -21,18 +21,18 @@ class LabPlan:
     course: Course
     is_started: bool
     needs_node: bool
-    tests: Tuple[Test, ...]  # in the chosen modes
-    running: Tuple[Test, ...]  # the tests that run: a prefix of `tests`
+    tests: tuple[Test, ...]  # in the chosen modes
+    running: tuple[Test, ...]  # the tests that run: a prefix of `tests`
     choice: stack_choice.Choice
     handed_out: Mapping[str, bool]  # see LabResult.supplied
-    given: Tuple[str, ...]  # the labs that no stack takes from the student
+    given: tuple[str, ...]  # the labs that no stack takes from the student
     # By stack: the folders that are taken from the reference solution.
-    supplied: Mapping[str, Tuple[str, ...]]
+    supplied: Mapping[str, tuple[str, ...]]
 
 
 def plan(
     order: Order, submission: Submission, given: Collection[str] = ()
-) -> List[LabPlan]:
+) -> list[LabPlan]:
     """A lab that is not started runs no test. If no lab is started, the first
     test that the student must pass may run, to show where to begin."""
     planner = _Planner(order, submission, given)
@@ -55,7 +55,7 @@ def plan(
     ]
 
 
-def tests_of(order: Order, course: Course) -> List[Test]:
+def tests_of(order: Order, course: Course) -> list[Test]:
     """The tests that run in the chosen modes."""
     return [test for test in course.tests
             if new_trials.worlds_of(order, [test])]
@@ -114,7 +114,7 @@ class _Planner:
             self._root, self._submission, self._labs, name
         )
 
-    def _handed_out(self, earlier: Sequence[Lab]) -> Dict[str, bool]:
+    def _handed_out(self, earlier: Sequence[Lab]) -> dict[str, bool]:
         if (self._root / "solution").is_dir():
             return {
                 lab.name: lab.name in self._order.supplied for lab in earlier
@@ -127,7 +127,7 @@ class _Planner:
 
     def _supplied(
         self, earlier: Sequence[Lab], given: Collection[str], stack: str
-    ) -> Tuple[str, ...]:
+    ) -> tuple[str, ...]:
         wanted = [
             lab
             for lab in earlier

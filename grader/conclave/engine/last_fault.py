@@ -3,7 +3,7 @@ took effect before the failure."""
 
 from __future__ import annotations
 
-from typing import Callable, Iterable, List, NamedTuple, Optional, Sequence
+from typing import Callable, Iterable, NamedTuple, Sequence
 
 from ..course.spec import CRASH_FAULT
 from ..language.disk_settings import is_fault
@@ -35,7 +35,7 @@ def has_occurred(kind: str, record: Record, until: Moment) -> bool:
 
 
 def describe(history: DiskHistory, kills: Sequence[End], steps: Iterable[Step],
-             is_relevant: Callable[[Crash], bool], culprit: Optional[int],
+             is_relevant: Callable[[Crash], bool], culprit: int | None,
              until_us: int) -> str:
     """Returns a line of the report, or "" if no fault took effect.
 
@@ -44,7 +44,7 @@ def describe(history: DiskHistory, kills: Sequence[End], steps: Iterable[Step],
     """
     if not history.is_complete:
         return ""
-    on_disk: List[_Fault] = []
+    on_disk: list[_Fault] = []
     # Of the lines about one crash, a later one in this list says more.
     crashes = [_Fault(time_us, f"{time_us / 1e6:.3f} s  node {node} {how}")
                for time_us, node, how in kills]
@@ -72,7 +72,7 @@ def describe(history: DiskHistory, kills: Sequence[End], steps: Iterable[Step],
     return crash.line if is_outdated else disk_fault.line
 
 
-def _latest(faults: Sequence[_Fault], until_us: int) -> Optional[_Fault]:
+def _latest(faults: Sequence[_Fault], until_us: int) -> _Fault | None:
     """Of the last faults, which happened together, the last in the list."""
     faults = [fault for fault in faults if fault.time_us <= until_us]
     end_us = max((fault.time_us for fault in faults), default=0)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Optional
 
 from ..common.failure import FAILED
 from ..course.kit_account import shown as short_path
@@ -12,7 +11,7 @@ from .events import Pages
 
 
 def concluded(result: TestResult, measurement: Measurement,
-              pages: Optional[Pages]) -> TestResult:
+              pages: Pages | None) -> TestResult:
     """Takes a run without a failure: unsafe code gets no figures."""
     figures = list(measurement.lines)
     if pages is not None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import pathlib
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, List, Mapping, Optional, Sequence, Tuple
+from typing import TYPE_CHECKING, Mapping, Sequence
 
 from ..course import raft_rules
 from ..course.discover import Course, test_id
@@ -34,15 +34,15 @@ class Node:
     programs: Paths
     tools: Paths  # the simulator and the proxy
     guests: Paths = field(default_factory=dict)
-    supplied: Tuple[str, ...] = ()
-    log_topics: Tuple[str, ...] = ()
+    supplied: tuple[str, ...] = ()
+    log_topics: tuple[str, ...] = ()
     sanitized: bool = False
     sandbox: Sandbox = OPEN
-    scripts: Optional[pathlib.Path] = None
-    command: Optional[NodeCommand] = None
+    scripts: pathlib.Path | None = None
+    command: NodeCommand | None = None
 
 
-def worlds_of(order: Order, tests: Sequence[Test]) -> List[str]:
+def worlds_of(order: Order, tests: Sequence[Test]) -> list[str]:
     """The modes in which any of the tests runs, in order."""
     worlds = []
     for world in WORLDS:
@@ -85,7 +85,7 @@ def make(
     memory = None
     if order.memory and test.seeds > 1:
         memory = order.memory / f"{name.replace('/', '.')}.{node.stack}"
-    trial: Optional[Trial] = None
+    trial: Trial | None = None
     for world in reversed(worlds_of(order, [test])):
         is_simulated = world == SIM
         trial = Trial(

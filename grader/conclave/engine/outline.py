@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import bisect
 from collections import Counter, defaultdict
-from typing import Dict, Iterable, Iterator, List, Sequence, Tuple
+from typing import Iterable, Iterator, Sequence
 
 from ..language.node import Node
 from ..language.scene import Scene
@@ -20,11 +20,11 @@ from ..worlds.real_node import RealNode
 _REASONS = {"cut": " on links that are cut", "loss": " at random",
             "down": " whose connection was closed"}
 
-_Line = Tuple[int, str]  # time_us, text
-_Campaign = Tuple[int, int]  # a node and a term
+_Line = tuple[int, str]  # time_us, text
+_Campaign = tuple[int, int]  # a node and a term
 
 
-def lines(scene: Scene, nodes: Iterable[Node] = ()) -> List[str]:
+def lines(scene: Scene, nodes: Iterable[Node] = ()) -> list[str]:
     """In the format of the full trace."""
     frames = [frame for frame in scene.record.frames
               if frame.time_us <= scene.end_us]
@@ -53,9 +53,9 @@ def _processes(scene: Scene, nodes: Iterable[Node]) -> Iterator[_Line]:
 def _elections(frames: Sequence[Frame]) -> Iterator[_Line]:
     """A line for each leader, and for each other candidate. Unfinished code
     may win an election and send nothing, so no line says that one was lost."""
-    began_us: Dict[_Campaign, int] = {}
-    led_us: Dict[_Campaign, int] = {}
-    votes: Dict[_Campaign, List[Frame]] = defaultdict(list)
+    began_us: dict[_Campaign, int] = {}
+    led_us: dict[_Campaign, int] = {}
+    votes: dict[_Campaign, list[Frame]] = defaultdict(list)
     for frame in frames:
         if frame.method not in (Method.REQUEST_VOTE, Method.APPEND_ENTRIES):
             continue
@@ -79,7 +79,7 @@ def _elections(frames: Sequence[Frame]) -> Iterator[_Line]:
 def _drops(frames: Sequence[Frame], steps_us: Sequence[int]
            ) -> Iterator[_Line]:
     """Each line has the time of the last frame that it counts."""
-    counts: Dict[Tuple[int, str], int] = Counter()
+    counts: dict[tuple[int, str], int] = Counter()
     last_us = {}
     for frame in frames:
         if frame.lost:

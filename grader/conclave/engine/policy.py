@@ -8,7 +8,7 @@ has no condition of its own: it sets Order.is_for_learn.
 from __future__ import annotations
 
 import enum
-from typing import Dict, FrozenSet, Mapping, NamedTuple, Set
+from typing import Mapping, NamedTuple
 
 from ..processes.sandbox import NONE
 from .order import Order
@@ -54,7 +54,7 @@ class Feature(enum.Enum):
 _CONFINED = {When.OFFICIAL, When.SANDBOXED}
 _BY_STAFF = {*_CONFINED, When.CLASS, When.ARCHIVE}
 _NOT_LOCAL = {*_BY_STAFF, When.GRADESCOPE, When.NODE}
-_TURNED_OFF_BY: Dict[Feature, Set[When]] = {
+_TURNED_OFF_BY: dict[Feature, set[When]] = {
     Feature.OWN_TESTS: {*_NOT_LOCAL, When.PROCESSES, When.BUG},
     Feature.REUSE: {*_NOT_LOCAL, When.REPLAY, When.HISTORY, When.TRACE_HASH},
     Feature.RECHECK: {*_NOT_LOCAL, When.PROCESSES, When.COURSE_SEEDS},
@@ -72,7 +72,7 @@ _TURNED_OFF_BY: Dict[Feature, Set[When]] = {
 class Kind(NamedTuple):
     """A kind of grade: the conditions that hold for it."""
 
-    conditions: FrozenSet[When]
+    conditions: frozenset[When]
 
     def allows(self, feature: Feature) -> bool:
         return self.conditions.isdisjoint(_TURNED_OFF_BY[feature])

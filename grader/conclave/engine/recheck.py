@@ -15,7 +15,7 @@ import contextlib
 import pathlib
 import tempfile
 from dataclasses import replace
-from typing import Callable, List, Sequence
+from typing import Callable, Sequence
 
 from ..common.failure import GRADER_ERROR, GraderError
 from ..course import raft_rules
@@ -146,7 +146,7 @@ def _with_usual_count(trial: Trial, first_seed: int) -> Trial:
     return replace(trial.with_seed(first_seed), seeds=trial.spec.seeds)
 
 
-def _other_seeds(trial: Trial, due: Sequence[Remembered]) -> List[Trial]:
+def _other_seeds(trial: Trial, due: Sequence[Remembered]) -> list[Trial]:
     """The remembered and the usual seeds that a trial has not run."""
     wanted = {_start_of(trial, failure.seed) for failure in due}
     wanted.update(_seeds_of(_with_usual_count(trial, _USUAL_SEED)))
@@ -154,7 +154,7 @@ def _other_seeds(trial: Trial, due: Sequence[Remembered]) -> List[Trial]:
         if trial.seeds >= trial.spec.seeds:
             wanted.discard(trial.seed)
         return [_with_usual_count(trial, seed) for seed in sorted(wanted)]
-    runs: List[Trial] = []
+    runs: list[Trial] = []
     for seed in sorted(wanted.difference(_seeds_of(trial))):
         if runs and _seeds_of(runs[-1]).stop == seed:
             runs[-1] = replace(runs[-1], seeds=runs[-1].seeds + 1)

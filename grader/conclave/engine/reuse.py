@@ -18,7 +18,7 @@ import hashlib
 import json
 import pathlib
 import zlib
-from typing import Any, Dict, Optional, Sequence, Set, Tuple
+from typing import Any, Sequence
 
 from ..common import contents
 from ..course import inputs
@@ -44,10 +44,10 @@ class Reuse:
         If `reads` is false, entries are only removed, after a failure."""
         self._directory = directory
         self._reads = reads
-        self._programs: Dict[pathlib.Path, str] = {}
-        self._checked: Dict[str, bool] = {}  # by the text of a list of inputs
-        self._changed: Set[str] = set()  # the labs with a missing entry
-        self._cut: Dict[str, Dict[pathlib.Path, bytes]] = {}  # by lab
+        self._programs: dict[pathlib.Path, str] = {}
+        self._checked: dict[str, bool] = {}  # by the text of a list of inputs
+        self._changed: set[str] = set()  # the labs with a missing entry
+        self._cut: dict[str, dict[pathlib.Path, bytes]] = {}  # by lab
         kit = inputs.Kit("", False, "") if not reads else inputs.of_kit(
             root, directory.parent / "kit.json", with_sources=False)
         self._writes = kit.is_stable
@@ -56,7 +56,7 @@ class Reuse:
         self._kit = hashlib.sha256(ascii(
             (kit.digest, course, sorted(inputs.used().items()))).encode())
 
-    def find(self, trial: Trial) -> Optional[TestResult]:
+    def find(self, trial: Trial) -> TestResult | None:
         """The result, if the trial has passed before and nothing changed."""
         if not self._reads:
             return None
@@ -90,7 +90,7 @@ class Reuse:
                 self.write(_name(trial), self._key(trial), result.as_data(),
                            _script(trial).read_bytes() if has_script else b"")
 
-    def read(self, name: str, key: Any) -> Optional[Tuple[Any, bytes]]:
+    def read(self, name: str, key: Any) -> tuple[Any, bytes] | None:
         """The value and the compressed data of an entry, if it has this key.
         The name starts with the lab and a dot."""
         entry = self._read(name, key)
@@ -108,7 +108,7 @@ class Reuse:
             except OSError:  # A full disk must not leave half a script.
                 path.unlink(missing_ok=True)
 
-    def _read(self, name: str, key: Any) -> Optional[Tuple[Any, bytes]]:
+    def _read(self, name: str, key: Any) -> tuple[Any, bytes] | None:
         if not self._reads:
             return None
         try:

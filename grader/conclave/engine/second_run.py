@@ -9,7 +9,7 @@ so a time limit cuts both runs at about the same test.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Collection, List, Sequence
+from typing import Collection, Sequence
 
 from ..course.results import ON_REFERENCE, OWN, LabResult
 from .trial import Trial
@@ -18,7 +18,7 @@ _NOTE = ("every test passed with your earlier labs, so the run on the "
          "reference solution was skipped.")
 
 
-def on_standby(trials: Sequence[Trial], labs: Collection[str]) -> List[Trial]:
+def on_standby(trials: Sequence[Trial], labs: Collection[str]) -> list[Trial]:
     """The trials of the second runs of `labs`. A first run that did not build
     has no trials, so its second run does not wait."""
     own = {trial.name for trial in trials if trial.stack == OWN}

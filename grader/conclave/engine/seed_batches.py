@@ -13,7 +13,7 @@ import contextlib
 import os
 import select
 import subprocess
-from typing import Any, Dict, List
+from typing import Any
 
 from ..processes import process, reaper
 from ..worlds import long_upcalls
@@ -34,10 +34,10 @@ class Batches:
     with popen_options(), append it to `running`, and close() at the end."""
 
     def __init__(self) -> None:
-        self.running: List[subprocess.Popen[bytes]] = []
+        self.running: list[subprocess.Popen[bytes]] = []
         self._read_fd, self._write_fd = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
 
-    def popen_options(self) -> Dict[str, Any]:
+    def popen_options(self) -> dict[str, Any]:
         variables = {
             long_upcalls.NOTICE_VARIABLE: str(self._write_fd),
             "CONCLAVE_LOOP_TURNS": "1",

@@ -6,7 +6,7 @@ reference solution wherever it is available (ON_REFERENCE).
 
 from __future__ import annotations
 
-from typing import NamedTuple, Sequence, Tuple
+from typing import NamedTuple, Sequence
 
 from ..course.results import ON_REFERENCE, OWN
 
@@ -22,7 +22,7 @@ class EarlierLab(NamedTuple):
 
 
 class Choice(NamedTuple):
-    stacks: Tuple[str, ...]
+    stacks: tuple[str, ...]
     note: str = ""  # for the report
     lacks_own_run: str = ""  # why OWN is not among the stacks
 

@@ -12,7 +12,7 @@ record, the cell has both values.
 from __future__ import annotations
 
 import re
-from typing import Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import Mapping, Sequence
 
 from ..language.scene import Scene
 from ..observed import raft_state
@@ -30,13 +30,13 @@ _MAX_RUNS = 4  # of one log
 _LARGE_TERM = re.compile(r"(?<!\d)4294967(\d{3})(?!\d)")
 _EMPTY = ("", "0", "0*")  # a column that has nothing else is left out
 
-Row = Dict[str, str]
+Row = dict[str, str]
 
 
 def long_and_short(scene: Scene, moment: Moment,
                    given: Mapping[int, Sequence[int]],
                    extra: Mapping[str, Mapping[int, str]]
-                   ) -> Tuple[List[str], List[str]]:
+                   ) -> tuple[list[str], list[str]]:
     """The lines of both tables; `given` has the terms of the initial logs.
 
     `extra` has a lab's own columns. Commit and applied indexes that are all 0
@@ -69,7 +69,7 @@ def long_and_short(scene: Scene, moment: Moment,
             _aligned([columns, *_merged(cells)]))
 
 
-def _aligned(cells: Sequence[List[str]]) -> List[str]:
+def _aligned(cells: Sequence[list[str]]) -> list[str]:
     widths = [max(map(len, column)) for column in zip(*cells)]
     lines = ["  ".join(map(str.ljust, line, widths)).rstrip()
              for line in cells]
@@ -78,9 +78,9 @@ def _aligned(cells: Sequence[List[str]]) -> List[str]:
     return lines
 
 
-def _merged(rows: Sequence[List[str]]) -> List[List[str]]:
+def _merged(rows: Sequence[list[str]]) -> list[list[str]]:
     """Joins the rows that differ only in the node's id."""
-    ids: Dict[Tuple[str, ...], List[str]] = {}
+    ids: dict[tuple[str, ...], list[str]] = {}
     for name, *values in rows:
         node, space, remark = name.partition(" ")
         ids.setdefault((space + remark, *values), []).append(node)
@@ -92,13 +92,13 @@ def _short(text: str) -> str:
     return _LARGE_TERM.sub(r"..\1", text)
 
 
-def _given_logs(given: Mapping[int, Sequence[int]]) -> List[str]:
-    nodes: Dict[str, List[str]] = {}
+def _given_logs(given: Mapping[int, Sequence[int]]) -> list[str]:
+    nodes: dict[str, list[str]] = {}
     for node, terms in sorted(given.items()):
         if terms:
             nodes.setdefault(_runs(runs_of(enumerate(terms, 1))),
                              []).append(str(node))
-    lines: List[str] = []
+    lines: list[str] = []
     for log, ids in nodes.items():
         text = f"{listed('node', ids)}: {_short(log)}"
         if lines and len(lines[-1]) + len(text) + 2 <= WIDTH:
@@ -131,7 +131,7 @@ def _row(scene: Scene, moment: Moment, node: int) -> Row:
     return row
 
 
-def _cells(seen: RaftState, said: Optional[RaftState]) -> Row:
+def _cells(seen: RaftState, said: RaftState | None) -> Row:
     if said is None:
         return {**{name: _text(getattr(seen, name))
                    for name in _COLUMNS[1:-1]},
@@ -161,7 +161,7 @@ def _cell(seen: object, said: object) -> str:
             + f"{_text(said)}*")
 
 
-def _runs(runs: Sequence[Run], first: Optional[int] = None) -> str:
+def _runs(runs: Sequence[Run], first: int | None = None) -> str:
     """The last runs: "1-3:t1 4:t2". `first` is where the whole log begins."""
     shown = runs[-_MAX_RUNS:]
     is_cut = shown[0].first > (runs[0].first if first is None else first)

@@ -14,7 +14,7 @@ import math
 import pathlib
 import tempfile
 from dataclasses import replace
-from typing import Callable, List, Sequence
+from typing import Callable, Sequence
 
 from ..common.failure import GraderError
 from ..course.results import Grade, TestResult
@@ -105,7 +105,7 @@ def _search(build: MixedBuild, trial: Trial, earlier: Sequence[str],
     return earlier[-1]
 
 
-def _further_runs(trial: Trial, count: int) -> List[Trial]:
+def _further_runs(trial: Trial, count: int) -> list[Trial]:
     """Runs of the same test with seeds that it has not used."""
     spec = trial.spec
     if spec.plan in explore.CRASHES:  # One seed selects many crash points.

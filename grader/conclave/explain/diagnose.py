@@ -6,7 +6,7 @@ from __future__ import annotations
 import contextlib
 import pathlib
 from dataclasses import replace
-from typing import Callable, Collection, Dict, List, Optional, Sequence, Tuple
+from typing import Callable, Collection, Sequence
 
 from ..common import switches
 from ..course.results import OWN, Grade, LabResult, Run, TestResult
@@ -30,7 +30,7 @@ _SKIPPED = ("Memory was not checked for this single test. To check it, use "
 
 
 # Like MemoryChecks.check.
-Check = Callable[[MemoryChecks, Job], Optional[Bug]]
+Check = Callable[[MemoryChecks, Job], Bug | None]
 
 
 def from_sources(grade: Grade, build: Build) -> Grade:
@@ -52,7 +52,7 @@ def by_replays(grade: Grade, build: Build, check: Check,
     """Adds memory bugs, the lab to blame, suspects, and the warnings.
     `changed` gives the functions that the student has edited lately."""
     checks = MemoryChecks(Sources(build.builder.sources), live)
-    explained: List[Bug] = []
+    explained: list[Bug] = []
     try:
         for lab in () if grade.interrupted or grade.ran_away else grade.labs:
             failure, bug = _check_memory(lab, build, checks, check)
@@ -75,7 +75,7 @@ def by_replays(grade: Grade, build: Build, check: Check,
     return _with_warnings(grade, build, checks, explained)
 
 
-def _failed(grade: Grade) -> List[TestResult]:
+def _failed(grade: Grade) -> list[TestResult]:
     checks = [lab.counted.failed_check for lab in grade.labs]
     reported = list(map(most_telling, grade.labs))  # It may be excused.
     return [test for test in (*grade.all_tests(), *checks)
@@ -90,7 +90,7 @@ def _update_page(build: Build, test: TestResult) -> None:
 
 
 def _check_memory(lab: LabResult, build: Build, checks: MemoryChecks,
-                  check: Check) -> Tuple[Optional[TestResult], Optional[Bug]]:
+                  check: Check) -> tuple[TestResult | None, Bug | None]:
     """Returns the lab's failure, and the bug that explains it."""
     trials = build.trials
     job = job_for(lab, build.builder, trials)
@@ -154,7 +154,7 @@ def _has_passed(lab: LabResult) -> bool:
 
 
 def job_for(lab: LabResult, builder: Builder, trials: Sequence[Trial]
-            ) -> Optional[Job]:
+            ) -> Job | None:
     """The memory checks for a lab, or None if it gets none."""
     run = lab.counted if not _has_passed(lab) else lab.run(OWN) or lab.counted
     simulated = {one.name: one for one in trials if one.scripts
@@ -168,7 +168,7 @@ def job_for(lab: LabResult, builder: Builder, trials: Sequence[Trial]
             run.compile_errors or (lab.name, run.stack) not in builder.recipes:
         return None
     failure = _failure(lab, run)
-    reruns: Dict[str, Rerun] = {}
+    reruns: dict[str, Rerun] = {}
     for test in tests:
         rerun = _rerun(test, simulated[test.name])
         if rerun is not None:
@@ -182,14 +182,14 @@ def job_for(lab: LabResult, builder: Builder, trials: Sequence[Trial]
         failure, reruns.get(failure.name) if failure else None)
 
 
-def _failure(lab: LabResult, run: Run) -> Optional[TestResult]:
+def _failure(lab: LabResult, run: Run) -> TestResult | None:
     """The failure that the report will explain."""
     if run is lab.counted:
         return most_telling(lab)
     return next((one for one in run.tests if is_problem(lab, one)), None)
 
 
-def _rerun(test: TestResult, trial: Trial) -> Optional[Rerun]:
+def _rerun(test: TestResult, trial: Trial) -> Rerun | None:
     if test.passed and trial.spec.plan in explore.CRASHES:
         return None  # scripted tests crash nodes too, at less cost
     replay = trial.replay_of(test)

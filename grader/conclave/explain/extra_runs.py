@@ -8,7 +8,7 @@ machine shows the same. No status and no score depends on them.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Callable, List, Optional, Sequence, Tuple, TypeVar
+from typing import Callable, Sequence, TypeVar
 
 from ..common.failure import GraderError
 from ..course import tasks
@@ -45,7 +45,7 @@ def shortened(failure: TestResult, trial: Trial) -> TestResult:
         replay=shorter.replay))
 
 
-def _shortest(failure: TestResult, trial: Trial) -> Optional[TestResult]:
+def _shortest(failure: TestResult, trial: Trial) -> TestResult | None:
     """A seed that does not fail runs to the end, which is expensive. The
     search allows as many of those as a passing test runs."""
     best, whole_runs = failure, 0
@@ -67,14 +67,14 @@ def _shortest(failure: TestResult, trial: Trial) -> Optional[TestResult]:
     return best if _kind(best) == _kind(failure) else None
 
 
-def _kind(result: TestResult) -> Tuple[object, ...]:
+def _kind(result: TestResult) -> tuple[object, ...]:
     """The rule or check that failed, and all that a score can depend on."""
     return (result.broken, result.checked_at, result.status, result.held,
             result.own, result.verdict.violated, result.verdict.defect)
 
 
 def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]
-                   ) -> List[Test]:
+                   ) -> list[Test]:
     """The checks of the steps up to that of a failed test, in order."""
     directory = assignment(lab).parent
     own = tasks.checked_by(directory, failure.name, failure.part, failure.step)
@@ -87,10 +87,10 @@ def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]
     return found
 
 
-def first_failing(trials: Sequence[Trial], _past: Optional[str] = None
-                  ) -> Optional[TestResult]:
+def first_failing(trials: Sequence[Trial], _past: str | None = None
+                  ) -> TestResult | None:
     """The first failure of these tests that did not come across that rule."""
-    def search() -> Optional[TestResult]:
+    def search() -> TestResult | None:
         for trial in trials:
             result = workers.run(replace(trial, brief=True, html=None))
             if result.counts and not result.passed:
@@ -103,7 +103,7 @@ def first_failing(trials: Sequence[Trial], _past: Optional[str] = None
 
 
 def failed_check(lab: LabResult, failure: TestResult, trials: Sequence[Trial]
-                 ) -> Tuple[Optional[TestResult], str]:
+                 ) -> tuple[TestResult | None, str]:
     """The first failing check that yields to no other test (see telling.py),
     and the rule that an earlier check only came across, or ""."""
     by_name = {trial.spec.name: trial for trial in trials}
@@ -124,11 +124,11 @@ def failed_check(lab: LabResult, failure: TestResult, trials: Sequence[Trial]
     return other, rule if first else ""
 
 
-def verdicts(trials: Sequence[Trial], max_failures: int) -> List[bool]:
+def verdicts(trials: Sequence[Trial], max_failures: int) -> list[bool]:
     """Whether each trial passes, until so many have failed. Raises GraderError
     if one of them has no verdict."""
-    def run() -> Optional[List[bool]]:
-        found: List[bool] = []
+    def run() -> list[bool] | None:
+        found: list[bool] = []
         for trial in trials:
             result = workers.run(replace(trial, brief=True, any_failure=True,
                                          html=None, trace=False))
@@ -145,7 +145,7 @@ def verdicts(trials: Sequence[Trial], max_failures: int) -> List[bool]:
     return passed
 
 
-def _in_worker(function: Callable[[], _Value]) -> Optional[_Value]:
+def _in_worker(function: Callable[[], _Value]) -> _Value | None:
     """Tests never run in the grade's own process. None if the worker died."""
     def run() -> _Value:
         try:
@@ -153,7 +153,7 @@ def _in_worker(function: Callable[[], _Value]) -> Optional[_Value]:
         finally:
             sim_process.end_idle()
 
-    found: List[_Value] = []
+    found: list[_Value] = []
     pool = workers.Workers(())
     try:
         pool.start_task(workers.Task("extra runs", run, found.append))

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from typing import Collection, Dict, List, Optional, Sequence
+from typing import Collection, Sequence
 
 from ..common.defects import Defect
 from ..common.failure import CRASHED
@@ -26,11 +26,11 @@ from .student import LabWork, Student
 from .telling import check_of
 
 # By a step's label: whether each of its public tests has passed, in any run.
-Verdicts = Dict[str, List[bool]]
+Verdicts = dict[str, list[bool]]
 
 
-def first_failure(lab: LabResult, steps: Collection[Optional[Task]]
-                  ) -> Optional[TestResult]:
+def first_failure(lab: LabResult, steps: Collection[Task | None]
+                  ) -> TestResult | None:
     """The most telling public failure of the first of `steps` that has one.
     In a finished lab, a test that kept its points yields to the one that lost
     them."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 import hashlib
 from dataclasses import replace
 from functools import partial
-from typing import Callable, Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import Callable, NamedTuple
 
 from ..common.failure import PASSED
 from ..course.results import LabResult, TestResult, award
@@ -30,9 +30,9 @@ from ..engine.workers import Task
 class Found(NamedTuple):
     """The outcome of one lab's check."""
 
-    bugs: List[Bug]
-    notices: List[str]
-    cause: Optional[Bug] = None  # the bug in the failure's own run
+    bugs: list[Bug]
+    notices: list[str]
+    cause: Bug | None = None  # the bug in the failure's own run
     is_complete: bool = True     # every tool that was tried has worked
 
 
@@ -43,10 +43,10 @@ class MemoryTasks:
         self._build = build
         self._builder, self._trials = build.builder, build.trials
         self._reuse = build.order.reuse
-        self._found: Dict[str, Found] = {}  # by _key()
-        self._latest: Dict[Tuple[str, str], TestResult] = {}
+        self._found: dict[str, Found] = {}  # by _key()
+        self._latest: dict[tuple[str, str], TestResult] = {}
         # By lab: the runs in the simulator that have not ended.
-        self._open: Dict[str, Set[Tuple[str, str, bool]]] = {}
+        self._open: dict[str, set[tuple[str, str, bool]]] = {}
 
     def _list_open_runs(self) -> None:
         """A single test may need no check. With some options, it is not known
@@ -59,7 +59,7 @@ class MemoryTasks:
             if trial.scripts and trial.world == SIM:
                 self._open.setdefault(_lab(trial), set()).add(_run(trial))
 
-    def after(self, trial: Trial, result: TestResult) -> List[Task]:
+    def after(self, trial: Trial, result: TestResult) -> list[Task]:
         """Notes the end of a run; returns the task that can start now."""
         if not self._latest:
             self._list_open_runs()
@@ -80,7 +80,7 @@ class MemoryTasks:
         return [Task(f"memory of {name}", partial(self._check, job),
                      partial(self._keep, job))]
 
-    def check(self, checks: MemoryChecks, job: Job) -> Optional[Bug]:
+    def check(self, checks: MemoryChecks, job: Job) -> Bug | None:
         """Like checks.check(job), but uses the work that is already done."""
         found = self._known(job)
         if found is None:
@@ -106,7 +106,7 @@ class MemoryTasks:
         bug = checks.check(job)
         return Found(checks.bugs, checks.notices, bug, not checks.unavailable)
 
-    def _known(self, job: Job) -> Optional[Found]:
+    def _known(self, job: Job) -> Found | None:
         key = self._key(job)
         if key not in self._found and self._reuse is not None:
             entry = self._reuse.read(_entry(job), key)
@@ -142,7 +142,7 @@ def _lab(trial: Trial) -> str:
     return trial.name.partition("/")[0]
 
 
-def _run(trial: Trial) -> Tuple[str, str, bool]:
+def _run(trial: Trial) -> tuple[str, str, bool]:
     return trial.name, trial.stack, trial.spec.kind != EXPLORATION
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Callable, List, Optional, Sequence
+from typing import Callable, Sequence
 
 from ..common import switches
 from ..course import tasks
@@ -62,7 +62,7 @@ def run(lab: LabResult, build: Build, student: Student,
 
 
 def _in_order(lab: LabResult, trials: Sequence[Trial],
-              end: Optional[tasks.Task]) -> List[Trial]:
+              end: tasks.Task | None) -> list[Trial]:
     """Those of the required steps before `end`."""
     directory = telling.assignment(lab).parent
     return [trial for step in telling.required_steps(lab)
@@ -70,7 +70,7 @@ def _in_order(lab: LabResult, trials: Sequence[Trial],
             if tasks.step_of(directory, trial.spec) == step]
 
 
-def _simulated_node(lab: LabResult, build: Build) -> Optional[Node]:
+def _simulated_node(lab: LabResult, build: Build) -> Node | None:
     """The node of the run that counts, if it has a trial in the simulator."""
     for node, _, trials in build.runs:
         if (node.course.lab.name, node.stack) == (lab.name, lab.counted.stack)\

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Collection, Mapping, Optional
+from typing import Collection, Mapping
 
 from ..course.results import LabResult, Work
 
@@ -26,7 +26,7 @@ class Student:
     is_local = False  # The student runs the grade, and sees all of its tests.
     is_verbose = False  # The frontier's failure is always explained in full.
 
-    def work(self, lab: str) -> Optional[LabWork]:
+    def work(self, lab: str) -> LabWork | None:
         """None unless the whole lab is graded. A test that the student has
         named is always explained."""
         return None

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import os
 from dataclasses import replace
-from typing import (Callable, Collection, Dict, FrozenSet, List, Optional,
-                    Sequence)
+from typing import Callable, Collection, Sequence
 
 from ..common.clues import Suspect
 from ..common import c_source
@@ -56,8 +55,8 @@ def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
         suspects=found, functions=functions or failure.evidence.functions))
 
 
-def ranked(spectrum: ranking.Spectrum, directories: Dict[str, str]
-           ) -> List[Suspect]:
+def ranked(spectrum: ranking.Spectrum, directories: dict[str, str]
+           ) -> list[Suspect]:
     """`directories` maps each lab to its path."""
     found = []
     for suspect in ranking.rank(spectrum):
@@ -68,7 +67,7 @@ def ranked(spectrum: ranking.Spectrum, directories: Dict[str, str]
 
 
 def _measure(lab: LabResult, failure: TestResult, builder: Builder,
-             trials: Sequence[Trial]) -> Optional[ranking.Spectrum]:
+             trials: Sequence[Trial]) -> ranking.Spectrum | None:
     """None if there is nothing to compare, or the code is not written yet."""
     run = lab.run(failure.stack)
     recipe = builder.recipes.get((lab.name, failure.stack))
@@ -112,7 +111,7 @@ def _measure(lab: LabResult, failure: TestResult, builder: Builder,
         _topic(lab, failure, run.tests), _later_functions(lab, failure))
 
 
-def _later_functions(lab: LabResult, failure: TestResult) -> FrozenSet[str]:
+def _later_functions(lab: LabResult, failure: TestResult) -> frozenset[str]:
     """Those that the steps after a test's own introduce."""
     directory = assignment(lab).parent
     own = tasks.checked_by(directory, failure.name, failure.part, failure.step)
@@ -128,7 +127,7 @@ def _topic(lab: LabResult, failure: TestResult, tests: Sequence[TestResult]
     if passes_on_reference(lab, failure):
         return relevance.Topic(title)
     readme = assignment(lab)
-    code: Dict[Optional[tasks.Section], FrozenSet[str]] = {
+    code: dict[tasks.Section | None, frozenset[str]] = {
         task: frozenset(function for _, function in task.code)
         for task in tasks.of_lab(readme.parent)}
     check = lab.counted.failed_check
@@ -141,7 +140,7 @@ def _topic(lab: LabResult, failure: TestResult, tests: Sequence[TestResult]
         for one in failed], frozenset().union(*code.values()))
 
 
-def stub_steps(lab: LabResult, builder: Builder) -> List[int]:
+def stub_steps(lab: LabResult, builder: Builder) -> list[int]:
     """The places, among a lab's steps, of those that still have a stub."""
     if lab.folder not in builder.sources:
         return []
@@ -152,7 +151,7 @@ def stub_steps(lab: LabResult, builder: Builder) -> List[int]:
                 for file, name in task.code)]
 
 
-def _replay(test: TestResult, trial: Trial) -> Optional[Replay]:
+def _replay(test: TestResult, trial: Trial) -> Replay | None:
     """How to repeat a test's simulated run, if that is of any use."""
     if not (test.was_run and test.counts) or test.verdict.looped \
             or not (test.passed or test.world == SIM):
@@ -163,7 +162,7 @@ def _replay(test: TestResult, trial: Trial) -> Optional[Replay]:
     return None if replay is None or trial.is_too_long(replay) else replay
 
 
-def _sample(replays: Sequence[Replay]) -> List[Replay]:
+def _sample(replays: Sequence[Replay]) -> list[Replay]:
     """The shortest ones, by counted work, so every machine chooses alike."""
     chosen, steps = [], 0
     for one in sorted(replays, key=lambda one: one.steps):
@@ -175,7 +174,7 @@ def _sample(replays: Sequence[Replay]) -> List[Replay]:
 
 
 def _origins(builder: Builder, stages: Sequence[str]
-             ) -> Dict[ranking.Name, str]:
+             ) -> dict[ranking.Name, str]:
     """Who wrote each function of these labs."""
     skeletons = kit.originals(builder.root)
     found = {}

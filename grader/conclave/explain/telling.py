@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import pathlib
 import sys
-from typing import Iterator, List, Optional, Sequence, Set, Tuple
+from typing import Iterator, Sequence
 
 from ..common.failure import CRASHED, NOT_RUN
 from ..course import tasks
@@ -33,7 +33,7 @@ _FRAMES_PER_STEP = 10  # A reader skips most frames and commands.
 
 
 def most_telling(lab: LabResult, safety_first: bool = False
-                 ) -> Optional[TestResult]:
+                 ) -> TestResult | None:
     """The one to be explained at length, of those that ran and failed."""
     tests = [test for test in lab.counted.with_check if is_problem(lab, test)]
     if safety_first:
@@ -50,13 +50,13 @@ def is_problem(lab: LabResult, test: TestResult) -> bool:
         did_fail(test) or test.excused and is_unfinished)
 
 
-def check_of(lab: LabResult, test: TestResult) -> Optional[tasks.Task]:
+def check_of(lab: LabResult, test: TestResult) -> tasks.Task | None:
     """The last step that a test needs."""
     return tasks.checked_by(assignment(lab).parent, test.name, test.part,
                             test.step)
 
 
-def public_failures(lab: LabResult) -> List[TestResult]:
+def public_failures(lab: LabResult) -> list[TestResult]:
     """The public tests that ran, and pass in no run."""
     passed = {test.name for run in lab.runs for test in run.tests
               if test.passed}
@@ -67,13 +67,13 @@ def public_failures(lab: LabResult) -> List[TestResult]:
             and not test.hidden and test.name not in passed]
 
 
-def required_steps(lab: LabResult) -> List[tasks.Task]:
+def required_steps(lab: LabResult) -> list[tasks.Task]:
     return [step for step in tasks.of_lab(assignment(lab).parent)
             if not step.optional
             and step.label not in (*lab.unchecked_steps, *lab.skipped_steps)]
 
 
-def is_written(lab: LabResult, step: Optional[tasks.Task]) -> bool:
+def is_written(lab: LabResult, step: tasks.Task | None) -> bool:
     """Whether nothing suggests that a step is not begun."""
     if step is None:
         return True
@@ -89,10 +89,10 @@ def came_across(test: TestResult) -> str:
     return rule if is_incidental and rule not in test.rules else ""
 
 
-def explained_rules(lab: LabResult, tests: Sequence[TestResult]) -> Set[str]:
+def explained_rules(lab: LabResult, tests: Sequence[TestResult]) -> set[str]:
     """The rules that failed tests of written steps are about. A test that has
     violated a rule says nothing about its other rules."""
-    rules: Set[str] = set()
+    rules: set[str] = set()
     for test in tests:
         if test.was_run and did_fail(test) and \
                 is_written(lab, check_of(lab, test)):
@@ -101,14 +101,14 @@ def explained_rules(lab: LabResult, tests: Sequence[TestResult]) -> Set[str]:
     return rules
 
 
-def withholder(lab: LabResult) -> Optional[TestResult]:
+def withholder(lab: LabResult) -> TestResult | None:
     """The first test to fix in order to regain the share for safety."""
     tests = [test for test in _withholding(lab) if not test.unwritten]
     return earliest(lab, tests) if lab.deduction.withheld else None
 
 
 def earliest(lab: LabResult, tests: Sequence[TestResult]
-             ) -> Optional[TestResult]:
+             ) -> TestResult | None:
     if not tests:
         return None
     failed = {one.name for one in tests}
@@ -117,7 +117,7 @@ def earliest(lab: LabResult, tests: Sequence[TestResult]
     order = [*tasks.of_lab(readme.parent), None]
     explained = explained_rules(lab, tests)
 
-    def rank(test: TestResult) -> Tuple[int, ...]:
+    def rank(test: TestResult) -> tuple[int, ...]:
         task = tasks.checked_by(readme.parent, test.name, test.part, test.step)
         place = place_in(task, test.name) if failed.isdisjoint(test.behind) \
             else sys.maxsize
@@ -129,14 +129,14 @@ def earliest(lab: LabResult, tests: Sequence[TestResult]
     return min(tests, key=rank)
 
 
-def place_in(task: Optional[tasks.Task], name: str) -> int:
+def place_in(task: tasks.Task | None, name: str) -> int:
     """A test's position in its step's check, or the end of that list."""
     names = task.check_order if task else ()
     name = _original_name(name.rpartition("/")[2])
     return names.index(name) if name in names else len(names)
 
 
-def _withholding(lab: LabResult) -> List[TestResult]:
+def _withholding(lab: LabResult) -> list[TestResult]:
     """The failures that cost the share for safety. A safety test that was not
     run stands for its prerequisite."""
     safety, tests = lab.deduction, lab.counted.tests
@@ -168,12 +168,12 @@ def _effort(test: TestResult) -> int:
     return length.bit_length() + 2 * len(evidence.faults)
 
 
-def reported(grade: Grade) -> Optional[Tuple[LabResult, TestResult]]:
+def reported(grade: Grade) -> tuple[LabResult, TestResult] | None:
     """The failure that ends the report."""
     return next(_failures(grade), None)
 
 
-def _failures(grade: Grade) -> Iterator[Tuple[LabResult, TestResult]]:
+def _failures(grade: Grade) -> Iterator[tuple[LabResult, TestResult]]:
     """Candidates for the end of the report, in the report's order."""
     for lab in grade.labs:
         failure = most_telling(lab)
@@ -204,7 +204,7 @@ def assignment(lab: LabResult) -> pathlib.Path:
     return ROOT / "labs" / lab.folder / "README.md"
 
 
-def _says_little(test: TestResult) -> Tuple[bool, ...]:
+def _says_little(test: TestResult) -> tuple[bool, ...]:
     """What sorts a test behind others; of equals the first stays first."""
     has_no_scenario = test.kind == EXPLORATION and len(test.story) <= 1
     return has_no_scenario, test.headline.waited

@@ -12,7 +12,7 @@ import pathlib
 import shlex
 import subprocess
 import tempfile
-from typing import Optional, Sequence
+from typing import Sequence
 
 from ..common.failure import Failure
 from ..common.resp import RespError
@@ -94,7 +94,7 @@ def read_command(text: str) -> NodeCommand:
     )
 
 
-def why_not_applicable(spec: Test, command: NodeCommand) -> Optional[str]:
+def why_not_applicable(spec: Test, command: NodeCommand) -> str | None:
     """Why a test cannot run, as far as its declaration shows. CommandNode
     finds the remaining cases while the test runs."""
     if REAL not in spec.worlds:

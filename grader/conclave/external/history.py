@@ -13,7 +13,7 @@ import pathlib
 import re
 import subprocess
 import urllib.parse
-from typing import Callable, Iterator, NamedTuple, Optional, Sequence
+from typing import Callable, Iterator, NamedTuple, Sequence
 
 from basics import privacy
 
@@ -40,7 +40,7 @@ class Step(NamedTuple):
 
     client: int
     call_us: int
-    return_us: Optional[int]  # None: there was no reply
+    return_us: int | None  # None: there was no reply
     key: bytes
     kind: str
     value: bytes = b""

@@ -6,7 +6,7 @@ import argparse
 import pathlib
 import sys
 import tempfile
-from typing import List, Optional, Sequence
+from typing import Sequence
 
 from ..common import surroundings
 from ..common.cpus import usable_cpus
@@ -55,7 +55,7 @@ def _parser(names: Sequence[str]) -> argparse.ArgumentParser:
     return parser
 
 
-def main(words: Optional[Sequence[str]] = None) -> int:
+def main(words: Sequence[str] | None = None) -> int:
     """Runs the command: 0, or 2 if there is nothing to play."""
     course, = discover.load_hunt(ROOT / "labs")
     parts = {one.name: one for one in course.tests if isinstance(one, Part)}
@@ -92,7 +92,7 @@ def main(words: Optional[Sequence[str]] = None) -> int:
 
 
 def _round(part: Part, nodes: pack.Pack, bench: Bench,
-           options: argparse.Namespace, report: Report) -> List[str]:
+           options: argparse.Namespace, report: Report) -> list[str]:
     """Plays all hunts: what there is to read."""
     played = Round(nodes, bench, options.seed, options.seeds,
                    jobs=surroundings.limit_jobs(options.jobs))
@@ -103,7 +103,7 @@ def _round(part: Part, nodes: pack.Pack, bench: Bench,
 
 
 def _show(what: str, nodes: pack.Pack, bench: Bench,
-          options: argparse.Namespace) -> List[str]:
+          options: argparse.Namespace) -> list[str]:
     """One run: from the first seed that accuses, if there is one."""
     name, _, number = what.partition(":")
     if number != pack.PLAIN and number not in nodes.known:

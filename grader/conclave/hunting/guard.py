@@ -15,7 +15,7 @@ import resource
 import signal
 import sys
 import time
-from typing import Any, List, Optional
+from typing import Any
 
 _GRACE_S = 3              # over its time, until a hunt is killed
 _MOST_BYTES = 1 << 30     # of memory
@@ -47,7 +47,7 @@ class Guard:
     def __init__(self, file: str, limit_s: int):
         self.file = file
         self.limit_s = limit_s  # of processor time
-        self.fouls: List[str] = []  # a sentence for each
+        self.fouls: list[str] = []  # a sentence for each
         self.printed = _Printed(self)
 
     def watch(self) -> None:
@@ -59,14 +59,14 @@ class Guard:
         _limit(resource.RLIMIT_CPU, self.limit_s, self.limit_s + _GRACE_S)
         _limit(resource.RLIMIT_DATA, _MOST_BYTES, _MOST_BYTES)
 
-    def refuse(self, line: Optional[int], what: str) -> None:
+    def refuse(self, line: int | None, what: str) -> None:
         """Notes what a line did, and ends it. Foul."""
         sentence = f"line {line} {what}" if line else f"it {what}"
         if sentence not in self.fouls:
             self.fouls.append(sentence)
         raise Foul(sentence)
 
-    def line(self, frame: Any, is_direct: bool = True) -> Optional[int]:
+    def line(self, frame: Any, is_direct: bool = True) -> int | None:
         """The line of the hunts' file that is being executed. is_direct: only
         if it asked by itself, and not by an import or our own language."""
         while frame is not None:

@@ -25,7 +25,7 @@ import socket
 import sys
 import types
 from dataclasses import replace
-from typing import Any, Dict, List
+from typing import Any
 
 from ..common.failure import GRADER_ERROR
 from ..course import discover
@@ -93,7 +93,7 @@ def _text(file: int) -> str:
     return os.pread(file, MAX_FILE_BYTES, 0).decode("utf-8", "replace")
 
 
-def _live(order: Dict[str, Any], source: str, files: List[int]) -> None:
+def _live(order: dict[str, Any], source: str, files: list[int]) -> None:
     """One order's process; does not return."""
     status = 1
     try:
@@ -116,8 +116,8 @@ def _live(order: Dict[str, Any], source: str, files: List[int]) -> None:
         os._exit(status)
 
 
-def _obey(order: Dict[str, Any], source: str, guard: Guard, pipes: List[int]
-          ) -> Dict[str, Any]:
+def _obey(order: dict[str, Any], source: str, guard: Guard, pipes: list[int]
+          ) -> dict[str, Any]:
     """What the file holds; or, if one hunt is named, how that ends."""
     guard.watch()
     try:
@@ -130,8 +130,8 @@ def _obey(order: Dict[str, Any], source: str, guard: Guard, pipes: List[int]
         return {"trouble": str(error)}
 
 
-def _play(order: Dict[str, Any], spec: Test, guard: Guard, pipes: List[int]
-          ) -> Dict[str, Any]:
+def _play(order: dict[str, Any], spec: Test, guard: Guard, pipes: list[int]
+          ) -> dict[str, Any]:
     """One run."""
     pages = pathlib.Path(order["pages"]) if order.get("pages") else None
     ending = {"line": 0, "was_closed": False}
@@ -166,7 +166,7 @@ class BadHunts(Exception):
     """One sentence on a file of hunts."""
 
 
-def load(source: str, name: str) -> Dict[str, Test]:
+def load(source: str, name: str) -> dict[str, Test]:
     """The hunts in a file by their names, in their order. BadHunts."""
     linecache.cache[name] = (len(source), None, source.splitlines(True), name)
     module = types.ModuleType("hunts")
@@ -187,7 +187,7 @@ def _compile(source: str, name: str) -> types.CodeType:
     return compile(source, name, "exec")
 
 
-def _check(source: str, hunts: Dict[str, Test]) -> None:
+def _check(source: str, hunts: dict[str, Test]) -> None:
     """BadHunts says what is wrong with them, if anything is."""
     if not hunts:
         raise BadHunts("the file contains no hunt; a hunt is an `async def` "

@@ -22,7 +22,7 @@ import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional
+from typing import Any, Callable, Iterable, Iterator
 
 from ..common import config_keys
 from ..common.failure import GraderError
@@ -37,7 +37,7 @@ _OUTSIDE = 3  # limits of work or of idling, until a run is stopped from here
 _MAX_FOUND_BYTES = 1 << 23
 _GRADER = pathlib.Path(__file__).resolve().parents[2]
 _STOPPED = {"fouls": ["it was stopped for using too much time or memory"]}
-Found = Dict[str, Any]
+Found = dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -53,7 +53,7 @@ class Bench:
 class _World(Simulator):
     """A simulator whose pipes others use."""
 
-    def pipes(self) -> List[int]:
+    def pipes(self) -> list[int]:
         """What it reads, and what it writes."""
         assert self._process.stdin and self._process.stdout
         return [self._process.stdin.fileno(), self._process.stdout.fileno()]
@@ -72,8 +72,8 @@ class Player:
 
     def __init__(self, bench: Bench):
         self._bench = bench
-        self._node: Optional[pathlib.Path] = None
-        self._world: Optional[_World] = None
+        self._node: pathlib.Path | None = None
+        self._world: _World | None = None
         self._begin()
 
     def __enter__(self) -> "Player":
@@ -110,7 +110,7 @@ class Player:
             self._world.close()
         self._world = None
 
-    def ask(self, node: Optional[pathlib.Path] = None, **order: Any) -> Found:
+    def ask(self, node: pathlib.Path | None = None, **order: Any) -> Found:
         """What the file holds; or what a hunt finds out about a node."""
         bench = self._bench
         with tempfile.TemporaryFile() as found, open(bench.file, "rb") as file:
@@ -142,7 +142,7 @@ class Player:
             self._node = node
         return self._world
 
-    def _wait(self) -> Optional[int]:
+    def _wait(self) -> int | None:
         """The status of a run; None: it does not end by itself."""
         pids = [self._process.pid, *([self._world.pid] if self._world else [])]
         began_s = sum(reaper.effort_of(pid)[0] for pid in pids)
@@ -183,8 +183,8 @@ def side_by_side(bench: Bench, work: Iterable[Any], jobs: int,
     """Does each piece of work with some player: what comes of each, as it
     ends. A piece is taken when there is somebody for it. GraderError if a
     process of ours dies."""
-    crew: Dict[int, int] = {}    # our end of a pipe -> the process behind it
-    busy: Dict[int, bytes] = {}  # ... -> what has come of its piece so far
+    crew: dict[int, int] = {}    # our end of a pipe -> the process behind it
+    busy: dict[int, bytes] = {}  # ... -> what has come of its piece so far
     pieces = iter(work)
     try:
         while True:
@@ -212,7 +212,7 @@ def side_by_side(bench: Bench, work: Iterable[Any], jobs: int,
 
 
 def _hire(bench: Bench, do: Callable[[Player, Any], Any],
-          crew: Dict[int, int]) -> int:
+          crew: dict[int, int]) -> int:
     """One more process of ours: our end of its pipe."""
     pid, pipe = fork_with_pipe()
     if pid:

@@ -8,8 +8,7 @@ count().
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, field
-from typing import (Any, Callable, Dict, Iterator, List, Sequence, Set,
-                    Tuple)
+from typing import Any, Callable, Iterator, Sequence
 
 from .pack import PLAIN, Pack
 from .player import Bench, Player, side_by_side
@@ -43,14 +42,14 @@ class Hunt:
     """One hunt, and what it did with each node that it met."""
 
     name: str
-    marks: Dict[str, Marks] = field(default_factory=dict)
+    marks: dict[str, Marks] = field(default_factory=dict)
 
     @property
     def foul(self) -> str:
         """What it did that no hunt may do; "": nothing."""
         return next((one.foul for one in self.marks.values() if one.foul), "")
 
-    def accuses(self, numbers: Sequence[str]) -> List[str]:
+    def accuses(self, numbers: Sequence[str]) -> list[str]:
         """Those that it has accused at all."""
         return [one for one in numbers
                 if one in self.marks and self.marks[one].accused]
@@ -75,7 +74,7 @@ class Round:
     seeds: int             # from which right nodes have to be spared
     has_hidden: bool = False
     jobs: int = 1
-    hunts: List[Hunt] = field(default_factory=list)
+    hunts: list[Hunt] = field(default_factory=list)
 
     def play(self, names: Sequence[str] = (),
              tell: Tell = lambda done, of: None) -> None:
@@ -111,7 +110,7 @@ class Round:
         self._visit([(number, rest) for number in nodes
                      if number not in wrong], met)
 
-    def _visit(self, visits: Sequence[Tuple[str, List[Hunt]]],
+    def _visit(self, visits: Sequence[tuple[str, list[Hunt]]],
                met: Callable[[], None]) -> None:
         """Has some hunts meet each node, but for those that failed before."""
         by_name = {one.name: one for one in self.hunts}
@@ -146,7 +145,7 @@ class Round:
         return number, found
 
 
-def _note(marks: Marks, found: Dict[str, Any]) -> None:
+def _note(marks: Marks, found: dict[str, Any]) -> None:
     """What a run has said: a stranger's words."""
     if found["fouls"]:
         marks.foul = str(found["fouls"][0])
@@ -165,8 +164,8 @@ def _note(marks: Marks, found: Dict[str, Any]) -> None:
 class Count:
     """What a round comes to."""
 
-    sound: List[Hunt]     # spare the reference and every right node given
-    convicted: Set[str]   # wrong nodes; hidden ones by those of these hunts
+    sound: list[Hunt]     # spare the reference and every right node given
+    convicted: set[str]   # wrong nodes; hidden ones by those of these hunts
     # alone that spare the hidden right ones, too
 
     def points(self, most: int) -> int:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pathlib
 import textwrap
-from typing import List
 
 from ..course.results import OWN, replace_file
 from ..course.spec import SIM
@@ -19,7 +18,7 @@ _NAME = 26        # characters of a hunt's name in the matrix
 _MOST = 300       # characters of what a hunt says
 
 
-def matrix(played: Round) -> List[str]:
+def matrix(played: Round) -> list[str]:
     """A line for each hunt, a column for each node that was given."""
     numbers = [PLAIN, *(number for number, one in played.pack.known.items()
                         if not one.is_hidden)]
@@ -38,10 +37,10 @@ def _mark(hunt: Hunt, number: str) -> str:
             "X" if marks.accused >= CONVICTS or not marks.spared else "x")
 
 
-def remarks(played: Round) -> List[str]:
+def remarks(played: Round) -> list[str]:
     """Which hunts count nothing, and why."""
     known = played.pack.known
-    lines: List[str] = []
+    lines: list[str] = []
     for hunt in played.hunts:
         if not hunt.goes_on:
             marks = hunt.marks.get(PLAIN)
@@ -68,19 +67,19 @@ def remarks(played: Round) -> List[str]:
     return lines
 
 
-def _accusation(marks: Marks) -> List[str]:
+def _accusation(marks: Marks) -> list[str]:
     where = f"line {marks.line} " if marks.line else ""
     return _said(f"{where}expected: {marks.expected[:_MOST]}", 4) + \
         _said(f"actual: {marks.seen[:_MOST]}", 4)
 
 
-def _said(text: str, indent: int = 0) -> List[str]:
+def _said(text: str, indent: int = 0) -> list[str]:
     return textwrap.wrap(" ".join(text.split()), _WIDTH,
                          initial_indent=" " * indent,
                          subsequent_indent=" " * (indent + 4))
 
 
-def standing(played: Round, counted: Count, points: int) -> List[str]:
+def standing(played: Round, counted: Count, points: int) -> list[str]:
     """The wrong nodes that were given: what the convicted ones do, and where
     to look for the others."""
     known = played.pack.known
@@ -109,7 +108,7 @@ def page_name(name: str) -> str:
 
 
 def run(name: str, number: str, found: Found, pages: pathlib.Path
-        ) -> List[str]:
+        ) -> list[str]:
     """One run, as --show has it."""
     lines = [*found.get("story", ()), *found.get("frames", ())]
     for node, said in found.get("logs", {}).items():

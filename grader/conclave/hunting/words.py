@@ -7,7 +7,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Callable, List
+from typing import Any, Callable
 
 from ..common.resp import encode_command  # noqa: F401 - theirs, too
 from ..course.spec import SIM, test
@@ -40,7 +40,7 @@ def hunt(*function: Callable, **cluster: Any) -> Callable:
     return marked
 
 
-def requests(c: Cluster, method: int, frm: int = 0) -> List[Frame]:
+def requests(c: Cluster, method: int, frm: int = 0) -> list[Frame]:
     """The requests of a method that were sent so far, by all nodes or by
     one."""
     return [one for one in c.frames if one.type == "REQUEST"

@@ -10,7 +10,7 @@ A store's commands, such as SET, are already in the student's terms.
 from __future__ import annotations
 
 import re
-from typing import Any, Callable, Dict, List, Optional, Sequence
+from typing import Any, Callable, Sequence
 
 from ..common.resp import RespError, Word
 from ..observed.commands import short
@@ -139,7 +139,7 @@ def _frame_type(number: object) -> str:
 
 def _phases(phases: Sequence[Any]) -> str:
     """For example, "SHARD_SERVING: 0 1 2; SHARD_FROZEN: 3"."""
-    shards: Dict[str, List[str]] = {}
+    shards: dict[str, list[str]] = {}
     for shard, phase in enumerate(phases):
         name = _PHASES[phase] if phase in range(len(_PHASES)) \
             else f"the invalid phase {phase}"
@@ -190,7 +190,7 @@ def _commands(rest: Sequence[Word]) -> str:
     return f": {' '.join(texts)}"
 
 
-_RESTS: Dict[str, Callable[[Sequence[Word]], str]] = {
+_RESTS: dict[str, Callable[[Sequence[Word]], str]] = {
     "options": _options, "commands": _commands,
     "limit": lambda rest: "".join(f", token's deadline in {_short(one)} ms"
                                   for one in rest[:1])}
@@ -221,7 +221,7 @@ def _chunks(chunks: Sequence[Word]) -> str:
             + (", ..." if len(sizes) > _MAX_CHUNKS else "") + " bytes)")
 
 
-def _head(words: Sequence[Word]) -> List[str]:
+def _head(words: Sequence[Word]) -> list[str]:
     return [_text(one[:32] if isinstance(one, bytes) else one).upper()
             for one in words[:2]]
 
@@ -242,7 +242,7 @@ def call_text(words: Sequence[Word]) -> str:
     return ""
 
 
-def result_text(words: Sequence[Word], reply: Any) -> Optional[str]:
+def result_text(words: Sequence[Word], reply: Any) -> str | None:
     """Returns the reply to a translated command in the student's terms: "" if
     the reply says nothing, and None if it needs no translation."""
     head = _head(words)

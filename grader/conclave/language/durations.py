@@ -8,7 +8,7 @@ its timer has expired, and check afterward that the timer is still expired.
 
 from __future__ import annotations
 
-from typing import Optional, Sequence
+from typing import Sequence
 
 from ..common.tolerance import TOLERANCE_MS
 from .cluster import Cluster
@@ -31,7 +31,7 @@ def long_durations_ms(c: Cluster) -> Sequence[int]:
 
 
 async def suspend(c: Cluster, node: int, duration_ms: int,
-                  since_ms: Optional[float] = None) -> None:
+                  since_ms: float | None = None) -> None:
     """Advances a node's clocks by `duration_ms`, less the time that has passed
     since `since_ms`. The test's own clock does not advance."""
     if since_ms is not None:

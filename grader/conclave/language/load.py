@@ -8,7 +8,7 @@ simulated time, so they must not run with real processes.
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Awaitable, Callable, List, Optional
+from typing import Any, Awaitable, Callable
 from .cluster import Cluster
 
 _HEAD_START = 3  # requests that are under way before the wait begins
@@ -18,11 +18,11 @@ async def check_ends_under_load(
         c: Cluster, wait: Callable[[], Awaitable[Any]],
         request: Callable[[int], Awaitable[Any]], every_ms: int, *,
         what: str, load: str, hint: str, limit_s: int = 4,
-        rule: Optional[str] = None) -> None:
+        rule: str | None = None) -> None:
     """Starts `request(0)`, `request(1)` and so on, `every_ms` apart and
     without waiting for replies, until `wait()` ends. `what` describes that
     end, and `load` one request."""
-    started: List["asyncio.Future[Any]"] = []
+    started: list["asyncio.Future[Any]"] = []
 
     async def start_next() -> None:
         with c.story.quiet():

@@ -8,7 +8,7 @@ an error. It must not report success.
 
 from __future__ import annotations
 
-from typing import Any, Awaitable, Callable, Dict, Optional
+from typing import Any, Awaitable, Callable
 
 from .cluster import Cluster
 
@@ -24,7 +24,7 @@ _SPEED_HINT = ("Check what a failed call or wait leaves behind, such as a "
                "flag, a count or a longer pause.")
 
 _Send = Callable[[], Awaitable[Any]]
-_IsPromise = Callable[[Dict[str, Any]], Any]
+_IsPromise = Callable[[dict[str, Any]], Any]
 
 
 async def wait_out(c: Cluster, real_ms: int) -> None:
@@ -44,7 +44,7 @@ async def repeat_slowly(c: Cluster, send: _Send, node: int = 1) -> None:
 
 async def check_no_promise(c: Cluster, send: _Send, is_promise: _IsPromise,
                            expected: str, node: int = 1,
-                           rule: Optional[str] = None,
+                           rule: str | None = None,
                            violates: str = "") -> None:
     """In the simulator, `send` repeats requests that the node cannot fulfill.
     `is_promise` says whether a successful reply claims otherwise."""

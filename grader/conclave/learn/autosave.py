@@ -7,7 +7,6 @@ guesses from the size of the edit. The student can overrule it for each step.
 from __future__ import annotations
 
 import re
-from typing import Dict, Set
 
 from .session import Session
 
@@ -17,7 +16,7 @@ _TYPED_LINES = 2  # An automatic save rarely has more new lines.
 class Autosave:
     def __init__(self, session: Session):
         self._session = session
-        self._keeps_task: Dict[str, bool] = {}  # by step, once it is decided
+        self._keeps_task: dict[str, bool] = {}  # by step, once it is decided
 
     @property
     def keeps_task(self) -> bool:
@@ -36,7 +35,7 @@ class Autosave:
                            or session.progress.is_unwritten(session.step)):
             self._keeps_task.setdefault(session.step.id, True)
 
-    def _lines(self) -> Set[bytes]:
+    def _lines(self) -> set[bytes]:
         """Without indentation, and without lines that have only a brace."""
         code = self._session.progress.code(self._session.step.folder)
         return set(re.findall(rb"\w.*", b"\n".join(code.files.values())))

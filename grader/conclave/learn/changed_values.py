@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import re
 import textwrap
-from typing import Any, Dict, Iterator, List, Mapping, Sequence, Set, Tuple
+from typing import Any, Iterator, Mapping, Sequence
 
 from .history import Change
 from .screen import BOLD, CYAN, DIM, GREEN, PLAIN, RED, YELLOW, Line
@@ -21,11 +21,11 @@ _HUNK = re.compile(r"@@ \S+ \+(\d+)")
 _PLACEHOLDER = re.compile(r"-\s*/\* Your [a-z ]+ here\b[^*]*\*/\s*")
 _MAX_INDENT = 16
 
-Function = Tuple[int, int, str]  # its first and last line, and its heading
-Notes = Mapping[str, Tuple[int, str]]  # by line, in the order of execution
+Function = tuple[int, int, str]  # its first and last line, and its heading
+Notes = Mapping[str, tuple[int, str]]  # by line, in the order of execution
 
 
-def introduction(session: Session, older: int) -> List[Line]:
+def introduction(session: Session, older: int) -> list[Line]:
     """Says whose values follow, or why there are none. `older` is an earlier
     checkpoint than the one that is shown, or 0."""
     values = session.values
@@ -45,7 +45,7 @@ def introduction(session: Session, older: int) -> List[Line]:
     return []
 
 
-def diff(change: Change, values: Mapping[str, Any], width: int) -> List[Line]:
+def diff(change: Change, values: Mapping[str, Any], width: int) -> list[Line]:
     """With values, only the changed functions and other changed lines."""
     recorded = values.get("files", {}).get(change.name)
     text = (change.new or b"").decode("utf-8-sig", errors="replace")
@@ -63,7 +63,7 @@ def diff(change: Change, values: Mapping[str, Any], width: int) -> List[Line]:
 
 
 def _call(recorded: Mapping[str, Any], function: Function, added: Sequence[int]
-          ) -> Tuple[str, Notes]:
+          ) -> tuple[str, Notes]:
     """The heading and the notes of a function's most relevant call that ran
     an added line, or else of its most relevant one."""
     first, last, heading = function
@@ -79,7 +79,7 @@ def _call(recorded: Mapping[str, Any], function: Function, added: Sequence[int]
     return heading, notes
 
 
-def _fork(notes: Notes, other: Notes, wanted: Set[str]) -> Notes:
+def _fork(notes: Notes, other: Notes, wanted: set[str]) -> Notes:
     """Adds another call's values at the last line that both calls share,
     because the call that is shown may be the healthy one."""
     shared = ""
@@ -96,16 +96,16 @@ def _fork(notes: Notes, other: Notes, wanted: Set[str]) -> Notes:
     return {}
 
 
-def _executed(notes: Notes) -> List[str]:
+def _executed(notes: Notes) -> list[str]:
     return [line for line, (count, _) in notes.items() if count]
 
 
-def _with_values(rows: Sequence[Tuple[int, str]], recorded: Mapping[str, Any],
-                 width: int) -> List[Line]:
+def _with_values(rows: Sequence[tuple[int, str]], recorded: Mapping[str, Any],
+                 width: int) -> list[Line]:
     functions, in_functions = _headings(rows, recorded["functions"])
     added = [number for number, row in rows if row.startswith("+")]
     notes: Notes = {}
-    lines: List[Line] = []
+    lines: list[Line] = []
     for index, (number, row) in enumerate(rows):
         if index in functions:
             heading, notes = _call(recorded, functions[index], added)
@@ -123,7 +123,7 @@ def _with_values(rows: Sequence[Tuple[int, str]], recorded: Mapping[str, Any],
     return lines
 
 
-def _annotated(row: str, count: int, note: str, width: int) -> List[Line]:
+def _annotated(row: str, count: int, note: str, width: int) -> list[Line]:
     """The note shares the row of its code if it fits."""
     gutter = f"{count}x" if count else ""
     code, style = f"{gutter:>4} {row}", _STYLES.get(row[:1], PLAIN)
@@ -135,7 +135,7 @@ def _annotated(row: str, count: int, note: str, width: int) -> List[Line]:
             *_wrapped(note, " " * indent + "=> ", width, YELLOW)]
 
 
-def _numbered(change: Change) -> Iterator[Tuple[int, str]]:
+def _numbered(change: Change) -> Iterator[tuple[int, str]]:
     """Each row of the diff with its line in the current file. A removed line
     has the number of the line before it, and the head of a hunk has 0."""
     number = 0
@@ -148,8 +148,8 @@ def _numbered(change: Change) -> Iterator[Tuple[int, str]]:
         yield 0 if hunk else number, row
 
 
-def _headings(rows: Sequence[Tuple[int, str]], functions: Sequence[Any]
-              ) -> Tuple[Dict[int, Function], Set[int]]:
+def _headings(rows: Sequence[tuple[int, str]], functions: Sequence[Any]
+              ) -> tuple[dict[int, Function], set[int]]:
     """The changed functions, by the index of their first row, and the indexes
     of all their rows."""
     headings, in_functions = {}, set()
@@ -164,7 +164,7 @@ def _headings(rows: Sequence[Tuple[int, str]], functions: Sequence[Any]
     return headings, in_functions
 
 
-def _wrapped(text: str, prefix: str, width: int, style: str) -> List[Line]:
+def _wrapped(text: str, prefix: str, width: int, style: str) -> list[Line]:
     return [Line(row, style) for row in textwrap.wrap(
         text, max(width, len(prefix) + _MAX_INDENT), initial_indent=prefix,
         subsequent_indent=" " * len(prefix), break_on_hyphens=False)]

@@ -6,7 +6,7 @@ After a failed check, the changed lines have their values in the failed run.
 from __future__ import annotations
 
 import contextlib
-from typing import Iterator, List, Optional, Sequence
+from typing import Iterator, Sequence
 
 from ..command.options import UsageError
 from ..reports.explanation import short_path
@@ -42,7 +42,7 @@ def opening(session: Session) -> int:
     return following(session) or (_START if has_run else 0)
 
 
-def changed_labs(session: Session, number: int) -> List[str]:
+def changed_labs(session: Session, number: int) -> list[str]:
     """The directories of the labs whose values the page needs."""
     labs = {session.step.folder}
     checkpoint = session.history.store.find(number) if number > 0 else None
@@ -57,7 +57,7 @@ def why_none(session: Session) -> str:
     return " ".join(_problems(session)) or NO_CHECKPOINT
 
 
-def listing(session: Session) -> List[Line]:
+def listing(session: Session) -> list[Line]:
     history, command = session.history, session.progress.command
     rows = [Line(f"{checkpoint.number:4}  {checkpoint.title}")
             for checkpoint in history.store.intact()]
@@ -68,7 +68,7 @@ def listing(session: Session) -> List[Line]:
                  f'{command} ARGS="--changes N"')]
 
 
-def lines(session: Session, number: int, width: int = _WIDTH) -> List[Line]:
+def lines(session: Session, number: int, width: int = _WIDTH) -> list[Line]:
     if number == _START:
         return [*(Line(problem, YELLOW) for problem in _problems(session)),
                 *_since_start(session, width)]
@@ -92,7 +92,7 @@ def lines(session: Session, number: int, width: int = _WIDTH) -> List[Line]:
     return found
 
 
-def _since_start(session: Session, width: int) -> List[Line]:
+def _since_start(session: Session, width: int) -> list[Line]:
     folder = session.step.folder
     changes = session.history.changes_since_start(session.step)
     if not changes:
@@ -102,7 +102,7 @@ def _since_start(session: Session, width: int) -> List[Line]:
 
 
 def _diffs(session: Session, changes: Sequence[Change], width: int,
-           older: int = 0) -> List[Line]:
+           older: int = 0) -> list[Line]:
     found = changed_values.introduction(session, older)
     for change in changes:
         state = " (new)" if change.old is None else \
@@ -114,7 +114,7 @@ def _diffs(session: Session, changes: Sequence[Change], width: int,
     return found
 
 
-def restore(session: Session, number: Optional[int] = None) -> str:
+def restore(session: Session, number: int | None = None) -> str:
     """Restores a checkpoint, by default the last "Done". Returns what it did.
     Raises UsageError."""
     checkpoint = _find(session, number)
@@ -155,7 +155,7 @@ def _unchanged(session: Session, checkpoint: Checkpoint) -> str:
     return f"Nothing has changed in {', '.join(scope)}"
 
 
-def _find(session: Session, number: Optional[int]) -> Checkpoint:
+def _find(session: Session, number: int | None) -> Checkpoint:
     """None is the last "Done". Raises UsageError."""
     history = session.history
     checkpoint = history.last_done(session.step) if number is None else \
@@ -174,7 +174,7 @@ def _find(session: Session, number: Optional[int]) -> Checkpoint:
                      f"{session.progress.command} ARGS=--checkpoints")
 
 
-def _problems(session: Session) -> List[str]:
+def _problems(session: Session) -> list[str]:
     history, store = session.history, session.history.store
     found = []
     if history.conversion_error:

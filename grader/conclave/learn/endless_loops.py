@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
-from typing import Dict, NamedTuple, Optional
+from typing import NamedTuple
 
 from ..processes import backtrace, reaper
 from ..reports.explanation import short_path
@@ -34,7 +34,7 @@ class Loops:
     def __init__(self) -> None:
         self.read_fd, self.write_fd = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
         self.has_ended = False
-        self._loops: Dict[int, Loop] = {}  # by the simulator's process
+        self._loops: dict[int, Loop] = {}  # by the simulator's process
 
     def read(self) -> None:
         with contextlib.suppress(BlockingIOError):
@@ -56,7 +56,7 @@ class Loops:
             places = backtrace.student_calls(pathlib.Path(program), offsets)
             self._loops[pid] = Loop(int(node), places[0] if places else "")
 
-    def current(self) -> Optional[Loop]:
+    def current(self) -> Loop | None:
         """The oldest loop that still runs, preferably one with a place."""
         running = []
         for pid, loop in self._loops.items():

@@ -9,8 +9,7 @@ import contextlib
 import itertools
 import pathlib
 from dataclasses import dataclass, field, replace
-from typing import (TYPE_CHECKING, Callable, Collection, Dict, List, Mapping,
-                    Optional, Sequence, Set, Tuple)
+from typing import TYPE_CHECKING, Callable, Collection, Mapping, Sequence
 
 from basics import step_names
 
@@ -42,14 +41,14 @@ class StudentGuide(Guide):
     submission: pathlib.Path
     plan: CourseFile
     # Returns the labs with all of their tests. None: there is no route.
-    courses: Optional[Callable[[], Sequence[Course]]] = None
+    courses: Callable[[], Sequence[Course]] | None = None
     is_local: bool = False  # If not, only the code is read.
     # The labs of which all tests are graded, with their directories.
     whole_labs: Mapping[str, str] = field(default_factory=dict)
     is_verbose: bool = False
     show_progress: Callable[[str], None] = field(default=print)
-    by_lab: Dict[str, Progress] = field(default_factory=dict)
-    _work: Dict[str, Optional[LabWork]] = field(default_factory=dict)
+    by_lab: dict[str, Progress] = field(default_factory=dict)
+    _work: dict[str, LabWork | None] = field(default_factory=dict)
 
     def _progress(self, lab: str = "") -> Progress:
         """With `lab` on the route in any case."""
@@ -59,7 +58,7 @@ class StudentGuide(Guide):
                                         lab)
         return self.by_lab[lab]
 
-    def work(self, lab: str) -> Optional[LabWork]:
+    def work(self, lab: str) -> LabWork | None:
         if lab not in self._work:
             try:
                 self._work[lab] = self._read_work(lab)
@@ -69,7 +68,7 @@ class StudentGuide(Guide):
                 self._work[lab] = None
         return self._work[lab]
 
-    def _read_work(self, lab: str) -> Optional[LabWork]:
+    def _read_work(self, lab: str) -> LabWork | None:
         if lab not in self.whole_labs:
             return None
         folder = self.whole_labs[lab]
@@ -86,7 +85,7 @@ class StudentGuide(Guide):
         return recent_edits.latest(self._progress(lab.name),
                                    lab.folder).functions
 
-    def with_changes(self, place: Place, failed: Optional[Task],
+    def with_changes(self, place: Place, failed: Task | None,
                      suspects: Sequence[str]) -> Place:
         lead = place.step
         if not (self.is_local and lead and failed):
@@ -117,7 +116,7 @@ class StudentGuide(Guide):
     def passes(self, step: Task) -> bool:
         return self._verdict(step) is True
 
-    def _verdict(self, step: Task) -> Optional[bool]:
+    def _verdict(self, step: Task) -> bool | None:
         """Whether its check passes, or None if this grade may not run it."""
         if not self.is_local:
             return None
@@ -139,9 +138,9 @@ class StudentGuide(Guide):
             return None
         return progress.verdict(own).passed
 
-    def below(self, lab: LabResult, step: Optional[Task],
-              failure: Optional[TestResult], checked: Collection[str] = ()
-              ) -> Optional[Place]:
+    def below(self, lab: LabResult, step: Task | None,
+              failure: TestResult | None, checked: Collection[str] = ()
+              ) -> Place | None:
         stack = failure.stack if failure else lab.counted.stack
         supplied = () if stack == OWN else lab.partly_supplied
         if stack != OWN and not supplied or not self.is_local \
@@ -173,7 +172,7 @@ class StudentGuide(Guide):
                          failure=self._explained(first) if is_shown else ())
         return None
 
-    def _explained(self, step: Step) -> List[str]:
+    def _explained(self, step: Step) -> list[str]:
         """The short report that `make learn` has for a step."""
         from . import fitting, check
         args = [step.id, "--world=sim"]
@@ -186,7 +185,7 @@ class StudentGuide(Guide):
             return [line.text for line in fitting.fit(parts, *_REPORT_SIZE)]
         return []
 
-    def following(self, grade: Grade) -> Optional[Place]:
+    def following(self, grade: Grade) -> Place | None:
         if self.courses is None:
             return None
         seen, incomplete, unchecked = self._steps_in(grade, self.courses())
@@ -226,9 +225,9 @@ class StudentGuide(Guide):
         return Place(action="pack your work.", command="make submission") \
             if is_workspace else None
 
-    def _first_open(self, progress: Progress, steps: List[Step],
-                    seen: Set[str], graded_labs: Collection[str]
-                    ) -> Optional[Place]:
+    def _first_open(self, progress: Progress, steps: list[Step],
+                    seen: set[str], graded_labs: Collection[str]
+                    ) -> Place | None:
         """A step that may be written already is checked before it is named."""
         for checks in itertools.count():
             step = progress.first_open(steps, is_final=True)
@@ -251,12 +250,12 @@ class StudentGuide(Guide):
             seen = seen | {step.id}
         return Place(action="find your next step.", command=progress.command)
 
-    def _whole(self, grade: Grade) -> Dict[str, LabResult]:
+    def _whole(self, grade: Grade) -> dict[str, LabResult]:
         return {lab.folder: lab for lab in grade.labs
                 if lab.name in self.whole_labs}
 
     def _steps_in(self, grade: Grade, courses: Sequence[Course]
-                  ) -> Tuple[Set[str], Set[str], Set[str]]:
+                  ) -> tuple[set[str], set[str], set[str]]:
         """The steps with a test that passed, with a graded test that did not,
         and with a check without points that was not run."""
         passed = {test.name for test in grade.tests() if test.passed}
@@ -287,7 +286,7 @@ def _opening(progress: Progress, step: Step, seen: Collection[str]) -> Place:
     """The command names the step only if `make learn` would show another."""
     from .history import History
     from .next_step import unseen_steps, candidates
-    previous: List[Step] = progress.steps[:progress.steps.index(step)][-1:]
+    previous: list[Step] = progress.steps[:progress.steps.index(step)][-1:]
     code = progress.code(step.folder)
     if code.is_started and code.has_own_design and seen and \
             progress.verdict(step).passed is None and not any(

@@ -7,7 +7,6 @@ its report.
 
 from __future__ import annotations
 
-from typing import List, Optional, Tuple
 
 from ..course import guidance
 from . import markdown, screen
@@ -18,7 +17,7 @@ TEST_HINT, HINT, RECIPE = "test's hint", "hint", "recipe"
 RECIPE_TITLE = "Recipe: one way to do it"
 
 
-def _on_request(session: Session) -> List[Tuple[str, str]]:
+def _on_request(session: Session) -> list[tuple[str, str]]:
     """The title and the Markdown of each of the step's hints, in order."""
     progress, step = session.progress, session.step
     hints, recipe = progress.hints(step), progress.recipe(step)
@@ -29,7 +28,7 @@ def _on_request(session: Session) -> List[Tuple[str, str]]:
     return found
 
 
-def upcoming(session: Session) -> Optional[str]:
+def upcoming(session: Session) -> str | None:
     """What the next request would show, if anything."""
     if any(map(session.hides_hint, session.failures())):
         return TEST_HINT
@@ -45,7 +44,7 @@ def is_exhausted(session: Session) -> bool:
         len(_on_request(session))
 
 
-def request(session: Session) -> Optional[str]:
+def request(session: Session) -> str | None:
     """Shows the next piece of help, and returns its kind."""
     kind, task = upcoming(session), session.step.id
     if kind == TEST_HINT:
@@ -71,7 +70,7 @@ def why_none(session: Session) -> str:
         "Your course has turned hints off."
 
 
-def lines(session: Session, width: int) -> List[Line]:
+def lines(session: Session, width: int) -> list[Line]:
     """The step's help that the student has asked for."""
     step = session.step
     return [line for title, text in _on_request(session)[

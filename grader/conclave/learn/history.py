@@ -11,8 +11,7 @@ import contextlib
 import difflib
 import os
 import time
-from typing import (Dict, Iterable, Iterator, List, Mapping, NamedTuple,
-                    Optional, Sequence, Set, Tuple)
+from typing import Iterable, Iterator, Mapping, NamedTuple, Sequence
 
 from basics import atomic, lab_names, sources
 
@@ -28,11 +27,11 @@ from .route import Step
 
 class Change(NamedTuple):
     name: str             # "2-election/election.c"
-    old: Optional[bytes]  # None if the file did not exist
-    new: Optional[bytes]
+    old: bytes | None  # None if the file did not exist
+    new: bytes | None
 
     @property
-    def functions(self) -> List[str]:
+    def functions(self) -> list[str]:
         """Those that were added, removed or edited."""
         old, new = definitions(self.old or b""), definitions(self.new or b"")
         return [name for name in {**new, **old}
@@ -64,7 +63,7 @@ class History:
         self.directory = progress.history_directory
         self.store = Store(self.directory)
         self._kit = self._kit_stamp()
-        self.conversion_error: Optional[OSError] = None
+        self.conversion_error: OSError | None = None
         if history_1_8.is_pending(self.store):
             try:
                 with self._writing():
@@ -74,7 +73,7 @@ class History:
 
     # The checkpoints
 
-    def done_steps(self) -> Set[str]:
+    def done_steps(self) -> set[str]:
         """The steps that have a "Done" checkpoint."""
         return {saved.step for saved in self.store.intact() if saved.is_done}
 
@@ -85,7 +84,7 @@ class History:
         return step in steps and any(later.id in done
                                      for later in steps[steps.index(step):])
 
-    def last_done(self, step: Step) -> Optional[Checkpoint]:
+    def last_done(self, step: Step) -> Checkpoint | None:
         """The last "Done" in a step's lab or in a lab below it."""
         for checkpoint in reversed(self.store.intact()):
             folder, _ = lab_names.split(checkpoint.step, step.stack)
@@ -93,7 +92,7 @@ class History:
                 return checkpoint
         return None
 
-    def checkpoints(self, step: Step) -> List[Checkpoint]:
+    def checkpoints(self, step: Step) -> list[Checkpoint]:
         """The last "Done", and then all others from the newest on."""
         last = self.last_done(step)
         return sorted(reversed(self.store.intact()),
@@ -138,7 +137,7 @@ class History:
 
     # The student's files
 
-    def _kit_stamp(self) -> Optional[Tuple[int, int]]:
+    def _kit_stamp(self) -> tuple[int, int] | None:
         try:
             status = (self._root / kit.ORIGINALS).stat()
         except OSError:
@@ -157,7 +156,7 @@ class History:
             f"{folder}/{name}" in kit.originals(self._root) and \
             name not in starters.private_headers(folder)
 
-    def _files(self, folder: str) -> Dict[str, bytes]:
+    def _files(self, folder: str) -> dict[str, bytes]:
         return {name: content for name, content
                 in self._progress.code(folder).sources.items()
                 if content is not None and not self._is_fixed(folder, name)}
@@ -172,7 +171,7 @@ class History:
         return {lab: SavedLab.of(lab, self._files(lab), self._is_given)
                 for lab in folders}
 
-    def _restored(self, folder: str, saved: SavedLab) -> Dict[str, bytes]:
+    def _restored(self, folder: str, saved: SavedLab) -> dict[str, bytes]:
         """The files that a restore would leave in a lab."""
         now, headers = self._files(folder), kit.headers(self._root, folder)
         given = {name: headers[name] for name in saved.given
@@ -191,26 +190,26 @@ class History:
 
     # Going back
 
-    def scope(self, checkpoint: Checkpoint, step: Step) -> List[str]:
+    def scope(self, checkpoint: Checkpoint, step: Step) -> list[str]:
         """The labs that a restore changes. The last "Done" is also where the
         work on the current step began, so it includes that step's lab."""
         is_last = checkpoint == self.last_done(step)
         return list(step.stack if is_last else checkpoint.scope)
 
-    def changes(self, checkpoint: Checkpoint, step: Step) -> List[Change]:
+    def changes(self, checkpoint: Checkpoint, step: Step) -> list[Change]:
         """What a restore would undo."""
         self._notice_update()
         return self._changes(self.store.read(checkpoint.number),
                              self.scope(checkpoint, step))
 
-    def changes_since_start(self, step: Step) -> List[Change]:
+    def changes_since_start(self, step: Step) -> list[Change]:
         """How a step's lab differs from its starting files."""
         self._notice_update()
         headers = list(kit.headers(self._root, step.folder))
         return self._changes({step.folder: SavedLab(False, {}, headers)},
                              [step.folder])
 
-    def _changes(self, labs: Labs, folders: Iterable[str]) -> List[Change]:
+    def _changes(self, labs: Labs, folders: Iterable[str]) -> list[Change]:
         found = []
         for folder in folders:
             if folder in labs:
@@ -223,7 +222,7 @@ class History:
         return found
 
     def restore(self, checkpoint: Checkpoint, step: Step
-                ) -> Tuple[List[Change], int]:
+                ) -> tuple[list[Change], int]:
         """Undoes the changes. Returns them, and the number of the checkpoint
         that has the replaced code. Raises Unfinished."""
         with self._writing():
@@ -243,7 +242,7 @@ class History:
             return self._write(labs, list(labs), step, MODEL)[1]
 
     def _write(self, labs: Labs, scope: Sequence[str], step: Step, origin: int
-               ) -> Tuple[List[Change], int]:
+               ) -> tuple[list[Change], int]:
         """`origin` is the number of the checkpoint with `labs`, or MODEL."""
         progress = self._progress
         progress.reread()
@@ -269,7 +268,7 @@ class History:
         return changes, saved
 
     def _saved_before(self, labs: Labs, origin: int, step: Step,
-                      folders: List[str]) -> int:
+                      folders: list[str]) -> int:
         """If this restore continues one that failed, returns the checkpoint
         that the first attempt saved, which has the whole code. Otherwise 0."""
         for last in self.store.intact()[-1:]:

@@ -11,7 +11,7 @@ import functools
 import json
 import pathlib
 import re
-from typing import Callable, Dict, Mapping
+from typing import Callable, Mapping
 
 from basics import atomic, lab_names
 
@@ -56,7 +56,7 @@ def convert(root: pathlib.Path, store: Store) -> None:
 def _pack(root: pathlib.Path, directory: pathlib.Path,
           is_skeleton: Callable[[str, bytes], bool], step: str, is_done: bool,
           time: float, stored: Mapping[str, Mapping[str, str]]) -> bytes:
-    labs: Dict[str, SavedLab] = {}
+    labs: dict[str, SavedLab] = {}
     for folder, names in stored.items():
         try:
             files = {name: _read(directory / names[name]) for name in names}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pathlib
-from typing import Callable, Dict, List, NamedTuple
+from typing import Callable, NamedTuple
 
 from ..command.options import UsageError
 from ..course import guidance
@@ -45,7 +45,7 @@ class Keys:
         self.reply = ""  # to the last key
         self.wants_debugger = self.wants_restart = False
 
-    def labels(self) -> Dict[str, str]:
+    def labels(self) -> dict[str, str]:
         """The keys that the task's page offers."""
         return {key.letter: key.label for key in self._table()
                 if key.is_offered}
@@ -107,7 +107,7 @@ class Keys:
             return not (session.is_done or session.blockers())
         return session.is_outdated or session.outcome is None
 
-    def _table(self) -> List[Key]:
+    def _table(self) -> list[Key]:
         """In the order of the footer."""
         session, progress = self._session, self._progress
         step, outcome = session.step, session.outcome

@@ -5,7 +5,6 @@ from __future__ import annotations
 import itertools
 import posixpath
 import re
-from typing import List
 
 from ..course.file_account import wrapped
 
@@ -20,10 +19,10 @@ _INLINE = re.compile(
     r"|(?<![\w*])(?P<stars>\*\*?)(?P<stressed>[^*\s][^*]*)(?P=stars)")
 
 
-def render(text: str, page: str, width: int) -> List[str]:
+def render(text: str, page: str, width: int) -> list[str]:
     """`page` is the path of the text's file; links become paths like it."""
     text = re.sub(r"<!--.*?-->", "", text, flags=re.DOTALL).strip()
-    lines: List[str] = []
+    lines: list[str] = []
     for block in _BLOCK.finditer(text + "\n"):
         if block["code"]:
             code = block["code"].splitlines()
@@ -54,7 +53,7 @@ def _inline(text: str, page: str) -> str:
     return _INLINE.sub(plain, text)
 
 
-def _table(text: str, width: int) -> List[str]:
+def _table(text: str, width: int) -> list[str]:
     """Aligns the columns, and wraps the cells of the widest ones."""
     rows = [[cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
             for line in text.splitlines() if line.strip("|-: ")]

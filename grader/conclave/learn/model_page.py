@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import List, Sequence
+from typing import Sequence
 
 from . import hint_page, markdown, model
 from .route import Step
@@ -17,7 +17,7 @@ def is_offered(session: Session) -> bool:
 
 
 def lines(step: Step, answer: model.Answer, is_whole: bool = False,
-          width: int = 80) -> List[Line]:
+          width: int = 80) -> list[Line]:
     """The step's idea, and then its code or the whole files."""
     found = [Line(f"Model answer: {step.subject} ({step.name})", BOLD), Line()]
     for hint in answer.hints:
@@ -49,7 +49,7 @@ def lines(step: Step, answer: model.Answer, is_whole: bool = False,
 
 
 def _code(step: Step, answer: model.Answer, file: str,
-          definitions: Sequence[Sequence[int]]) -> List[Line]:
+          definitions: Sequence[Sequence[int]]) -> list[Line]:
     rows, new = answer.after[file].splitlines(), answer.excerpts[file].new
     found = [Line(), Line(f"{step.folder}/{file}", CYAN)]
     last = -2
@@ -62,7 +62,7 @@ def _code(step: Step, answer: model.Answer, file: str,
     return found if definitions else []
 
 
-def question(steps: List[Step]) -> str:
+def question(steps: list[Step]) -> str:
     return (f"Replace {model.describe(steps)}? Yours is first saved as a "
             "checkpoint.")
 
@@ -75,7 +75,7 @@ class ModelPage:
         self._answer = model.fetch(session.progress, session.step)
         self._below = model.steps_below(session.progress, session.step)
         self._is_whole = False
-        self.proposed: List[Step] = []  # whose labs the key y would replace
+        self.proposed: list[Step] = []  # whose labs the key y would replace
 
     def press(self, key: str) -> bool:
         """Returns whether the key belongs to this page."""
@@ -91,10 +91,10 @@ class ModelPage:
             return False
         return True
 
-    def lines(self, width: int) -> List[Line]:
+    def lines(self, width: int) -> list[Line]:
         return lines(self._step, self._answer, self._is_whole, width)
 
-    def footer(self) -> List[Line]:
+    def footer(self) -> list[Line]:
         if self.proposed:
             return [Line(question(self.proposed), YELLOW),
                     Line("y:replace  n:cancel  q:quit")]

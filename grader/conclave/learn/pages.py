@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import List, NamedTuple, Union
+from typing import NamedTuple
 
 from . import changes_page, choices, screen
 from .model_page import ModelPage
@@ -20,10 +20,10 @@ class ListPage(NamedTuple):
 
     session: Session
     selected: int
-    offered: List[choices.Choice]
+    offered: list[choices.Choice]
 
     @property
-    def steps(self) -> List[Step]:
+    def steps(self) -> list[Step]:
         return [choice.first for choice in self.offered] or \
             self.session.progress.steps
 
@@ -31,14 +31,14 @@ class ListPage(NamedTuple):
         selected = max(0, min(self.selected + rows, len(self.steps) - 1))
         return self._replace(selected=selected)
 
-    def lines(self, width: int) -> List[Line]:
+    def lines(self, width: int) -> list[Line]:
         progress, chosen = self.session.progress, self.steps[self.selected]
         if self.offered:
             return choices.lines(progress, self.offered, width, self.selected)
         return [Line(text[:width], REVERSE if step is chosen else style)
                 for step, (text, style) in screen.task_list(progress, chosen)]
 
-    def footer(self) -> List[Line]:
+    def footer(self) -> list[Line]:
         return [Line("arrows:choose  Enter:open  l:back  q:quit")]
 
 
@@ -46,10 +46,10 @@ class ChangesPage(NamedTuple):
     session: Session
     checkpoint: int  # negative for the lab's starting files
 
-    def lines(self, width: int) -> List[Line]:
+    def lines(self, width: int) -> list[Line]:
         return changes_page.lines(self.session, self.checkpoint, width)
 
-    def footer(self) -> List[Line]:
+    def footer(self) -> list[Line]:
         if self.checkpoint < 0:
             return [Line("v:back  q:quit")]
         more = ("p:another checkpoint  "
@@ -60,11 +60,11 @@ class ChangesPage(NamedTuple):
 class ScorePage(NamedTuple):
     session: Session
 
-    def lines(self, width: int) -> List[Line]:
+    def lines(self, width: int) -> list[Line]:
         return screen.score(self.session)
 
-    def footer(self) -> List[Line]:
+    def footer(self) -> list[Line]:
         return [Line("g:back  q:quit")]
 
 
-Page = Union[TaskPage, ListPage, ChangesPage, ScorePage, ModelPage]
+Page = TaskPage | ListPage | ChangesPage | ScorePage | ModelPage

@@ -8,7 +8,7 @@ import io
 import os
 import pathlib
 import sys
-from typing import Dict, Iterator, List
+from typing import Iterator
 
 from basics import lab_names, strays
 
@@ -24,7 +24,7 @@ class Preloaded:
 
     def __init__(self, root: pathlib.Path):
         self._root = root
-        self._directories: List[pathlib.Path] = []
+        self._directories: list[pathlib.Path] = []
         self._has_failed = False
         self._states = self._read_states()
 
@@ -67,7 +67,7 @@ class Preloaded:
         return self._read_states() != self._states or \
             not inputs.is_current(inputs.used())
 
-    def _read_states(self) -> Dict[pathlib.Path, object]:
+    def _read_states(self) -> dict[pathlib.Path, object]:
         """Of the files that define the loaded labs. A new file also counts."""
         paths = [self._root / kit.ORIGINALS]
         for directory in self._directories:

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from typing import (Collection, Dict, List, Mapping, NamedTuple, Optional,
-                    Sequence, Set)
+from typing import Collection, Mapping, NamedTuple, Sequence
 
 from basics import step_names
 
@@ -38,7 +37,7 @@ def since_done(progress: Progress, history: History, step: Step) -> Edits:
             labs = short_path(progress.submission)
             names = [name for change in changes
                      for name in change.functions or [f"{labs}/{change.name}"]]
-            by_lab: Dict[str, List[str]] = {}
+            by_lab: dict[str, list[str]] = {}
             for change in changes:
                 by_lab.setdefault(change.name.partition("/")[0], []).extend(
                     change.functions)
@@ -67,7 +66,7 @@ def has_passed(progress: Progress, step: Step) -> bool:
 
 
 def purpose(progress: Progress, edits: Edits, lead: Task,
-            suspects: Sequence[str]) -> Optional[Step]:
+            suspects: Sequence[str]) -> Step | None:
     """The step whose edits probably broke a check that has passed. That is the
     step after the last "Done", unless an edit that does not belong to it is in
     a function of `lead`, or in a suspect."""
@@ -93,9 +92,9 @@ def purpose(progress: Progress, edits: Edits, lead: Task,
     return new
 
 
-def _functions(progress: Progress, step: Step) -> Set[str]:
+def _functions(progress: Progress, step: Step) -> set[str]:
     """Those that a step lists, and their helpers that no step lists."""
-    bodies: Dict[str, str] = {}
+    bodies: dict[str, str] = {}
     for content in progress.code(step.folder).files.values():
         bodies.update(definitions(content))
     listed = {name for other in progress.of_lab(step)

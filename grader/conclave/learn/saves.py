@@ -13,7 +13,7 @@ import collections
 import pathlib
 import select
 import time
-from typing import Callable, Deque, List, Optional, Sequence
+from typing import Callable, Sequence
 
 from ..command import watch
 from .route import Step
@@ -33,7 +33,8 @@ class _Poll:
         self._look, self._min_pause_s = look, min_pause_s
         self._cpu_share = cpu_share
         # Their median ignores a single slow look, which must not delay a save.
-        self._pauses_s: Deque[float] = collections.deque([0.0] * 5, maxlen=5)
+        self._pauses_s: collections.deque[float] = collections.deque(
+            [0.0] * 5, maxlen=5)
         self.due_s = 0.0
 
     def run(self, began_cpu_s: float) -> bool:
@@ -55,8 +56,8 @@ class Saves:
     def __init__(self, directory: pathlib.Path):
         self._directory = directory
         self.files = watch.snapshot(directory)
-        self._last_saved: List[pathlib.Path] = []
-        self._step: Optional[Step] = None
+        self._last_saved: list[pathlib.Path] = []
+        self._step: Step | None = None
         self._likely: watch.Snapshot = {}
         self._needed: watch.Snapshot = {}
         self._polls = [
@@ -77,7 +78,7 @@ class Saves:
         self._step = None
 
     def wait(self, sources: Sequence[int], step: Step,
-             is_woken: Callable[[], bool]) -> List[int]:
+             is_woken: Callable[[], bool]) -> list[int]:
         """Waits for a save, for is_woken(), or until one of the descriptors is
         readable. Returns the readable ones."""
         if step is not self._step:
@@ -95,7 +96,7 @@ class Saves:
                 return ready
         return []
 
-    def _idle_polls(self, step: Step) -> List[_Poll]:
+    def _idle_polls(self, step: Step) -> list[_Poll]:
         in_lab = {path: state for path, state in self.files.items()
                   if path.parent.name == step.folder}
         return [_Poll(lambda: _differs(in_lab), _IDLE_LAB_PAUSE_S, 1),

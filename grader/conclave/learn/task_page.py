@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import collections
 import shlex
-from typing import Dict, Iterator, List, Tuple
+from typing import Iterator
 
 from ..common import c_source
 from ..course import contracts, guidance, kit, tasks
@@ -20,11 +20,11 @@ _OLDER = ("Your files are from an earlier kit, which left this code to you. "
           "Write it yourself, or copy it from the end of this page.")
 
 
-def lines(session: Session, width: int) -> List[Line]:
+def lines(session: Session, width: int) -> list[Line]:
     progress, step = session.progress, session.step
     task, readme = step.task, screen.readme(step)
 
-    def prose(text: str) -> List[Line]:
+    def prose(text: str) -> list[Line]:
         return [*map(Line, markdown.render(text, readme, width))] if text \
             else []
 
@@ -95,12 +95,12 @@ def _applies(progress: Progress, step: Step, name: str,
 
 def _contracts(progress: Progress, step: Step, width: int) -> Iterator[Line]:
     """A contract that several functions share is shown once, with them all."""
-    def find(name: str) -> List[contracts.Contract]:
+    def find(name: str) -> list[contracts.Contract]:
         found = contracts.find(progress.root, step.folder, name)
         return [found] if found and _applies(progress, step, name, found) \
             else []
 
-    groups: Dict[Tuple[str, ...], contracts.Contract] = {
+    groups: dict[tuple[str, ...], contracts.Contract] = {
         one.names: one for name in step.task.uses for one in find(name)}
     if groups:
         yield Line(f"You can use ({contracts.PAGE} has more):", BOLD)

@@ -7,7 +7,7 @@ for as long as all functions that 8a introduces are still stubs.
 from __future__ import annotations
 
 import pathlib
-from typing import List, Optional, Sequence, Tuple
+from typing import Sequence
 
 from basics import strays
 
@@ -17,7 +17,7 @@ from .code import LabCode
 
 
 def without_waiting(root: pathlib.Path, submission: pathlib.Path,
-                    given: Sequence[str]) -> Tuple[List[str], List[str]]:
+                    given: Sequence[str]) -> tuple[list[str], list[str]]:
     """Returns the names to grade, and a note for each letter that waits."""
     folders = [path.parent.name
                for path in strays.glob(root, f"labs/*/{tasks.TABLE}")]
@@ -39,10 +39,10 @@ def without_waiting(root: pathlib.Path, submission: pathlib.Path,
 
 
 def _letters(root: pathlib.Path, directory: pathlib.Path, number: str
-             ) -> List[Tuple[tasks.Task, Optional[tasks.Task]]]:
+             ) -> list[tuple[tasks.Task, tasks.Task | None]]:
     """Each task of that number, with the task that it waits for."""
     code = LabCode(root, directory)
-    found: List[Tuple[tasks.Task, Optional[tasks.Task]]] = []
+    found: list[tuple[tasks.Task, tasks.Task | None]] = []
     stub = None
     for task in tasks.of_lab(root / "labs" / directory.name):
         if task.optional:

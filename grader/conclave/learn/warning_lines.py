@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import difflib
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 from ..diagnosis import compiler
 from .history import Change
@@ -19,7 +19,7 @@ def exist(session: Session) -> bool:
     return bool(outcome and (outcome.warnings or outcome.compiled))
 
 
-def lines(session: Session) -> List[str]:
+def lines(session: Session) -> list[str]:
     """All warnings, for the full report."""
     if session.outcome is None:
         return []
@@ -33,7 +33,7 @@ def lines(session: Session) -> List[str]:
 
 
 def by_age(session: Session
-           ) -> Tuple[List[compiler.Message], List[compiler.Message]]:
+           ) -> tuple[list[compiler.Message], list[compiler.Message]]:
     """The compiler's warnings about lines that have changed since the last
     "Done", and its other warnings."""
     messages = [list(message) for message in session.outcome.compiled] \
@@ -49,7 +49,7 @@ def by_age(session: Session
     return new, old
 
 
-def _changed_places(session: Session) -> List[str]:
+def _changed_places(session: Session) -> list[str]:
     """Each changed line, as the compiler names it: "1-rpc/rpc.c:12:"."""
     changes: Sequence[Change] = ()
     with contextlib.suppress(OSError):

@@ -5,7 +5,7 @@ They decide only how much a grade says about a failure (explain/frontier.py).
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Dict, Optional, Sequence
+from typing import TYPE_CHECKING, Sequence
 
 from ..course.results import Work
 from ..course.tasks import Task
@@ -16,7 +16,7 @@ if TYPE_CHECKING:  # Class grading reads only the code.
     from .progress import Progress
 
 
-def of_lab(steps: Sequence[Task], code: LabCode, progress: Optional[Progress]
+def of_lab(steps: Sequence[Task], code: LabCode, progress: Progress | None
            ) -> LabWork:
     """`progress` has the lab on its route, or is None without a history."""
     if not code.is_started:
@@ -62,7 +62,7 @@ def _ends_inside(progress: Progress, required: Sequence[Task]) -> bool:
 
 
 def _by_history(progress: Progress, required: Sequence[Task]
-                ) -> Dict[str, Work]:
+                ) -> dict[str, Work]:
     """For the steps that have passed, and the one after the last "Done"."""
     from . import recent_edits
     from .history import History

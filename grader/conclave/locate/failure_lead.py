@@ -6,7 +6,7 @@ The bug may be elsewhere, so each reason states only what was observed.
 
 from __future__ import annotations
 
-from typing import Dict, List, NamedTuple, Optional, Sequence, Set
+from typing import NamedTuple, Sequence
 
 from basics.lab_names import name_of
 
@@ -26,7 +26,7 @@ class Lead(NamedTuple):
     later: Sequence[Task] = ()
 
 
-def step_of(lab: LabResult, test: TestResult) -> Optional[Task]:
+def step_of(lab: LabResult, test: TestResult) -> Task | None:
     """The step that a test is about, or else the last one that it needs."""
     check = check_of(lab, test)
     owners = tasks.owners(telling.assignment(lab).parent, test.name)
@@ -35,7 +35,7 @@ def step_of(lab: LabResult, test: TestResult) -> Optional[Task]:
                  and owner.label not in lab.unchecked_steps), check)
 
 
-def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
+def of(lab: LabResult, test: TestResult) -> Lead | None:
     """None for a student's own test, in a lab without steps, and if nothing
     points to one of the many steps that a test covers."""
     if test.culprit and (lead := _in_blamed_lab(test, test.culprit)):
@@ -91,7 +91,7 @@ def of(lab: LabResult, test: TestResult) -> Optional[Lead]:
     return Lead(step, f"This test belongs to {step.name}.")
 
 
-def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Optional[Lead]:
+def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Lead | None:
     """The code of a later step may crash in an earlier step's test."""
     if not (lab.frontier and test.location
             and test.headline.status == CRASHED):
@@ -138,9 +138,9 @@ def covers_many_steps(lab: LabResult, test: TestResult) -> bool:
 
 
 def _results_by_step(lab: LabResult, stack: str
-                     ) -> Dict[Optional[Task], List[bool]]:
+                     ) -> dict[Task | None, list[bool]]:
     """Whether each public test that ran has passed."""
-    results: Dict[Optional[Task], List[bool]] = {}
+    results: dict[Task | None, list[bool]] = {}
     for test in (lab.run(stack) or lab.counted).with_check:
         if not test.hidden and (test.passed or test.was_run
                                 and telling.did_fail(test)):
@@ -148,10 +148,10 @@ def _results_by_step(lab: LabResult, stack: str
     return results
 
 
-def _after_last_written(lab: LabResult, steps: Sequence[Task]) -> List[Task]:
+def _after_last_written(lab: LabResult, steps: Sequence[Task]) -> list[Task]:
     """The steps after the last one that has written its new functions. A stub
     before that proves little, because a design need not use every helper."""
-    found: List[Task] = []
+    found: list[Task] = []
     for at, step in enumerate(steps):
         if not step.optional:
             is_written = step.new_code and at not in lab.stub_steps
@@ -159,7 +159,7 @@ def _after_last_written(lab: LabResult, steps: Sequence[Task]) -> List[Task]:
     return found
 
 
-def _in_blamed_lab(test: TestResult, folder: str) -> Optional[Lead]:
+def _in_blamed_lab(test: TestResult, folder: str) -> Lead | None:
     """The first step that fits, because later ones may not be written yet."""
     directory = telling.ROOT / "labs" / folder
     if lead := _by_function(test, tasks.of_lab(directory)):
@@ -172,7 +172,7 @@ def _in_blamed_lab(test: TestResult, folder: str) -> Optional[Lead]:
                  if not step.is_deferred), None)
 
 
-def _steps_about(folder: str, rules: Set[str]) -> List[Task]:
+def _steps_about(folder: str, rules: set[str]) -> list[Task]:
     """The required steps of a lab that have a test of one of these rules."""
     if not any(rules):
         return []
@@ -184,7 +184,7 @@ def _steps_about(folder: str, rules: Set[str]) -> List[Task]:
             if about & dict(step.tests).keys() and not step.optional]
 
 
-def _by_function(test: TestResult, steps: Sequence[Task]) -> Optional[Lead]:
+def _by_function(test: TestResult, steps: Sequence[Task]) -> Lead | None:
     """The first of `steps` that edits the most suspect function."""
     where = "is a suspect" if test.suspects else "was on the call stack"
     for file, function in test.evidence.functions:

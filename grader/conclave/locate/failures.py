@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import List, NamedTuple, Optional
+from typing import NamedTuple
 
 from ..common.failure import NOT_BUILT
 from ..course import causes
@@ -26,7 +26,7 @@ def has_build_errors(lab: LabResult) -> bool:
                 or run.tests and run.tests[0].status == NOT_BUILT)
 
 
-def last(grade: Grade, workspace: Workspace) -> Optional[Failure]:
+def last(grade: Grade, workspace: Workspace) -> Failure | None:
     """The failure that ends the report, unless another problem does."""
     if grade.official or any(map(has_build_errors, grade.labs)):
         return None
@@ -36,7 +36,7 @@ def last(grade: Grade, workspace: Workspace) -> Optional[Failure]:
     return found[0] if found else None
 
 
-def of_lab(lab: LabResult, is_official: bool) -> List[Failure]:
+def of_lab(lab: LabResult, is_official: bool) -> list[Failure]:
     """An instructor must defend every point, and gets one of each kind. A bug
     in an earlier lab may cost this lab nothing, but its first failure is
     listed."""
@@ -57,8 +57,8 @@ def of_lab(lab: LabResult, is_official: bool) -> List[Failure]:
             if not (earlier and earlier[0].test is test)] + earlier[:1]
 
 
-def _other_examples(lab: LabResult, first: Optional[TestResult]
-                    ) -> List[TestResult]:
+def _other_examples(lab: LabResult, first: TestResult | None
+                    ) -> list[TestResult]:
     """One test of each other cause, and those in which the grader failed."""
     examples = {
         cause.example

@@ -8,7 +8,7 @@ often it is right.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Collection, Dict, List, Optional, Sequence
+from typing import Collection, Sequence
 
 from ..course.results import Grade, LabResult, TestResult, Work
 from ..course.tasks import Task
@@ -21,13 +21,13 @@ from .workspace import Workspace
 
 @dataclass(frozen=True)
 class Place:
-    step: Optional[Task] = None
+    step: Task | None = None
     action: str = ""   # what to do, if there is no step to name
     reason: str = ""   # sentences that state only what was observed
     command: str = ""
     changed: str = ""  # the functions that were edited since the last "Done"
     failure: Sequence[str] = ()  # the step's report, if the grade has none
-    test: Optional[TestResult] = None  # its failure, for a short report
+    test: TestResult | None = None  # its failure, for a short report
 
     @property
     def advice(self) -> str:
@@ -48,20 +48,20 @@ class Located:
 
     grade: Grade  # Its labs have their `next_step`.
     workspace: Workspace
-    failure: Optional[Failure] = None  # the one that is explained last
-    place: Optional[Place] = None
+    failure: Failure | None = None  # the one that is explained last
+    place: Place | None = None
 
 
 class Guide(Student):
     """Also knows the student's route. This one knows nothing."""
 
-    def following(self, grade: Grade) -> Optional[Place]:
+    def following(self, grade: Grade) -> Place | None:
         """The route's next step after those that have passed."""
         return None
 
-    def below(self, lab: LabResult, step: Optional[Task],
-              failure: Optional[TestResult], checked: Collection[str] = ()
-              ) -> Optional[Place]:
+    def below(self, lab: LabResult, step: Task | None,
+              failure: TestResult | None, checked: Collection[str] = ()
+              ) -> Place | None:
         """The first failing step of the labs on which a step runs. `checked`
         has the directories of labs whose written steps are known to pass."""
         return None
@@ -70,7 +70,7 @@ class Guide(Student):
         """Whether a step's whole check passes. This may run the check."""
         return False
 
-    def with_changes(self, place: Place, failed: Optional[Task],
+    def with_changes(self, place: Place, failed: Task | None,
                      suspects: Sequence[str]) -> Place:
         """Adds the latest edits. If they broke the check of `failed`, the step
         for which they were made comes next."""
@@ -94,8 +94,8 @@ def locate(grade: Grade, guide: Guide, workspace: Workspace) -> Located:
     return Located(replace(grade, labs=labs), workspace, failure, place)
 
 
-def _place(grade: Grade, failure: Optional[Failure], guide: Guide, learn: str
-           ) -> Optional[Place]:
+def _place(grade: Grade, failure: Failure | None, guide: Guide, learn: str
+           ) -> Place | None:
     """`learn` starts `make learn`, or is empty if that cannot be used."""
     checked = [lab.folder for lab in grade.labs if lab.is_checked]
     if failure is None:
@@ -117,7 +117,7 @@ def _place(grade: Grade, failure: Optional[Failure], guide: Guide, learn: str
                          [function for _, function in test.evidence.functions])
 
 
-def _with_changes(guide: Guide, place: Place, failed: Optional[Task],
+def _with_changes(guide: Guide, place: Place, failed: Task | None,
                   suspects: Sequence[str]) -> Place:
     """The latest edits never lead to a step that passes."""
     edited = guide.with_changes(place, failed, suspects)
@@ -150,7 +150,7 @@ def _at_failure(lab: LabResult, test: TestResult, guide: Guide, learn: str
 
 
 def _at_frontier(grade: Grade, guide: Guide, checked: Collection[str],
-                 learn: str) -> Optional[Place]:
+                 learn: str) -> Place | None:
     """No failure is explained in full. The route may leave a lab before its
     frontier, unless the student may have begun that step."""
     labs = list(filter(frontier.is_waiting, grade.labs))
@@ -181,13 +181,13 @@ def _at_frontier(grade: Grade, guide: Guide, checked: Collection[str],
                    test=None if is_stub else frontier.test_of(lab))
 
 
-def _before_frontier(lab: LabResult) -> Optional[Task]:
+def _before_frontier(lab: LabResult) -> Task | None:
     line = frontier.step_of(lab).line
     return next((step for step in reversed(telling.required_steps(lab))
                  if step.line < line), None)
 
 
-def _first_unstarted(grade: Grade, learn: str) -> Optional[Place]:
+def _first_unstarted(grade: Grade, learn: str) -> Place | None:
     for lab in grade.labs:
         if lab.has_unwritten_tests and not (lab.is_begun or grade.interrupted):
             for step in telling.required_steps(lab):
@@ -208,7 +208,7 @@ def _reason(lab: LabResult) -> str:
     return reason
 
 
-def _with_next_step(grade: Grade, answer: Dict[str, str]) -> List[LabResult]:
+def _with_next_step(grade: Grade, answer: dict[str, str]) -> list[LabResult]:
     """A local grade has one answer, which each failing lab repeats."""
     failed = [lab.name for lab in grade.labs
               if any(map(telling.did_fail, lab.counted.tests))]
@@ -217,11 +217,11 @@ def _with_next_step(grade: Grade, answer: Dict[str, str]) -> List[LabResult]:
             for lab in grade.labs]
 
 
-def _for_feedback(lab: LabResult) -> Dict[str, str]:
+def _for_feedback(lab: LabResult) -> dict[str, str]:
     """The answer without the student's history, and so with a plain
     `make learn`. It comes from the public tests that pass in no run, so it
     says nothing about hidden tests."""
-    tests: List[TestResult] = [test for test in telling.public_failures(lab)
+    tests: list[TestResult] = [test for test in telling.public_failures(lab)
                                if not test.unwritten]
     test = telling.earliest(lab, tests)
     failure = Failure(lab, test) if test else None
@@ -229,8 +229,8 @@ def _for_feedback(lab: LabResult) -> Dict[str, str]:
     return _as_json(place and replace(place, command="make learn"), failure)
 
 
-def _as_json(place: Optional[Place], failure: Optional[Failure]
-             ) -> Dict[str, str]:
+def _as_json(place: Place | None, failure: Failure | None
+             ) -> dict[str, str]:
     if place is None or place.step is None:
         return {}
     test = failure.test if failure else place.test

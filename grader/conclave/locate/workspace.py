@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import shlex
 from dataclasses import dataclass, field
-from typing import Mapping, Optional, Sequence
+from typing import Mapping, Sequence
 
 from ..common import archive
 from ..course.kit_account import shown as short_path
@@ -18,8 +18,8 @@ from ..explain.telling import ROOT, did_fail
 class Workspace:
     """What a report knows about the student's files."""
 
-    submission: Optional[pathlib.Path] = None
-    pages: Optional[pathlib.Path] = None  # where timeline pages were written
+    submission: pathlib.Path | None = None
+    pages: pathlib.Path | None = None  # where timeline pages were written
     # Lab name -> the earlier labs that it needs and that are not started.
     unwritten: Mapping[str, Sequence[Lab]] = field(default_factory=dict)
 

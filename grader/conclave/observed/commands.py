@@ -6,9 +6,9 @@ import re
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import groupby
-from typing import List, Optional, Sequence, Tuple
+from typing import Sequence
 
-Words = Tuple[bytes, ...]
+Words = tuple[bytes, ...]
 
 _READS = set(b"GET GETM MGET EXISTS TTL PTTL STRLEN WATCH".split())
 _ALL_KEYS = set(b"MGET EXISTS DEL UNLINK WATCH RENAME RENAMENX".split())
@@ -33,7 +33,7 @@ class Command:
     words: Words  # empty if the bytes were not one RESP command
     text: str
     began_us: int
-    ended_us: Optional[int] = None  # None: there was no reply
+    ended_us: int | None = None  # None: there was no reply
     reply: str = ""
     error: str = ""                 # the first word of an error reply
     attempt: int = 0                # identifies it
@@ -55,7 +55,7 @@ class Command:
         return self.began_us if self.ended_us is None else self.ended_us
 
 
-def keys_of(words: Sequence[bytes]) -> List[bytes]:
+def keys_of(words: Sequence[bytes]) -> list[bytes]:
     name = words[0].upper() if words else b""
     if name == b"REQ":
         return keys_of(words[3:])
@@ -69,12 +69,12 @@ def keys_of(words: Sequence[bytes]) -> List[bytes]:
     return list(words[1:2]) if name in _FIRST_KEY else []
 
 
-def _command_at(data: bytes, at: int) -> Tuple[Words, Optional[int]]:
+def _command_at(data: bytes, at: int) -> tuple[Words, int | None]:
     """The arguments of a RESP command, and its end if it is whole."""
     array = _ARRAY.match(data, at)
     if array is None:
         return (), None
-    words: List[bytes] = []
+    words: list[bytes] = []
     at = array.end()
     while len(words) < int(array[1]):
         bulk = _BULK.match(data, at)
@@ -91,12 +91,12 @@ def words_of(data: bytes) -> Words:
     return words if end in (None, len(data)) else ()
 
 
-def pipelined(data: bytes) -> List[Words]:
+def pipelined(data: bytes) -> list[Words]:
     """The commands in some bytes; none unless they are few and whole."""
     if _INLINE.fullmatch(data):
         return [tuple(line.split()) for line in data.splitlines()]
-    found: List[Words] = []
-    at: Optional[int] = 0
+    found: list[Words] = []
+    at: int | None = 0
     while at is not None and at < len(data) and len(found) < _MAX_PIPELINED:
         words, at = _command_at(data, at)
         found.append(words)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from dataclasses import dataclass, field
-from typing import Deque, Dict, Iterable, List, Optional, Tuple, Union
+from typing import Iterable
 
 DIRECTORY = 0  # in place of a file's number
 _NO_NAME = "/"
@@ -27,11 +27,11 @@ class Change:
     to: str        # the new name of a rename
     offset: int
     size: int
-    stack: Tuple[int,
+    stack: tuple[int,
                  ...] = ()  # return addresses in the node, innermost first
     has_sync: bool = False       # a sync that covers it was issued
     # Of a write, without trailing zeros; None if they were not recorded.
-    data: Optional[bytes] = field(default=None, repr=False)
+    data: bytes | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True)
@@ -47,9 +47,9 @@ class Sync:
     time_us: int
     node: int
     name: str                       # "": the directory
-    ended_us: Optional[int] = None  # None: it never completed
+    ended_us: int | None = None  # None: it never completed
     has_failed: bool = False
-    losses: List[Loss] = field(default_factory=list)
+    losses: list[Loss] = field(default_factory=list)
     is_full: bool = False           # why it failed
 
 
@@ -71,7 +71,7 @@ class Crash:
     time_us: int
     node: int
     loses_power: bool  # otherwise unsynced changes stay visible
-    losses: List[Loss] = field(default_factory=list)
+    losses: list[Loss] = field(default_factory=list)
 
 
 @dataclass
@@ -83,7 +83,7 @@ class Replacement:
     name: str
     size: int
     is_removal: bool
-    data: Optional[bytes] = None  # as in a Change
+    data: bytes | None = None  # as in a Change
 
 
 @dataclass(frozen=True)
@@ -97,30 +97,30 @@ class Recovery:
     is_copy: bool  # The test started a copy from the node's synced data.
 
 
-Event = Union[Change, Sync, Error, Crash]
-Effect = Union[Change, Sync, Crash, Replacement, Recovery]
+Event = Change | Sync | Error | Crash
+Effect = Change | Sync | Crash | Replacement | Recovery
 
 
 class DiskHistory:
     """The events of all disks, in the order in which they began."""
 
     def __init__(self, lines: Iterable[str]):
-        self.events: List[Event] = []
-        self.changes: Dict[Tuple[int, int], Change] = {}  # by node and number
+        self.events: list[Event] = []
+        self.changes: dict[tuple[int, int], Change] = {}  # by node and number
         self.is_complete = True  # False: there were too many to record
-        self._syncs: Dict[Tuple[int, str], Sync] = {}     # by node and id
-        self._uncovered: Dict[Tuple[int, int], List[Change]] = {}  # by file
-        self._losses: List[Loss] = []  # of the latest crash or failed sync
-        self._effects: List[Effect] = []  # A sync takes effect at its end.
-        self._without_data: Dict[int, Deque[Union[Change, Replacement]]] = \
+        self._syncs: dict[tuple[int, str], Sync] = {}     # by node and id
+        self._uncovered: dict[tuple[int, int], list[Change]] = {}  # by file
+        self._losses: list[Loss] = []  # of the latest crash or failed sync
+        self._effects: list[Effect] = []  # A sync takes effect at its end.
+        self._without_data: dict[int, deque[Change | Replacement]] = \
             defaultdict(deque)  # by node
-        self.refused: List[Tuple[str, Error]] = []  # with their outcomes
+        self.refused: list[tuple[str, Error]] = []  # with their outcomes
         for line in lines:
             time, node, what, *words = line.split()
             self._add(int(time), int(node), what, words)
 
     def _add(self, time_us: int, node: int, what: str,
-             words: List[str]) -> None:
+             words: list[str]) -> None:
         if what == "change":
             number, file, kind, name, to, offset, size, *marker = words
             change = Change(time_us, node, int(number), int(file), kind, name,
@@ -167,7 +167,7 @@ class DiskHistory:
         elif what == "overflow":
             self.is_complete = False
 
-    def _add_edit(self, edit: Union[Change, Replacement]) -> None:
+    def _add_edit(self, edit: Change | Replacement) -> None:
         self._effects.append(edit)
         if edit.size:
             self._without_data[edit.node].append(edit)
@@ -182,7 +182,7 @@ def _name(word: str) -> str:
     return "" if word == _NO_NAME else word
 
 
-def _addresses(marker: str) -> Tuple[int, ...]:
+def _addresses(marker: str) -> tuple[int, ...]:
     """Those of "<<stack:1a2b,3c4d>>"."""
     listed = marker.strip("<>").partition(":")[2]
     return tuple(int(one, 16) for one in listed.split(",") if one)

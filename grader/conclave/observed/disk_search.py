@@ -7,8 +7,7 @@ each place where a command appears, and notes what later destroys that copy.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import (Dict, Iterable, Iterator, List, Optional, Sequence, Set,
-                    Tuple, Union)
+from typing import Iterable, Iterator, Sequence
 
 from .disk_events import Change, Crash, Sync, Effect, Replacement
 
@@ -16,7 +15,7 @@ _MAX_BYTES = 64 << 20  # of all writes together, and of one file
 _FRAGMENT_BYTES = 8
 _MAX_CHANCE = 1 / 200  # that a short command would appear in random bytes
 
-_Edit = Union[Change, Replacement]
+_Edit = Change | Replacement
 
 
 @dataclass(frozen=True, eq=False)
@@ -29,9 +28,9 @@ class Wanted:
 
 @dataclass(eq=False)
 class _File:
-    edits: List[_Edit] = field(default_factory=list)
+    edits: list[_Edit] = field(default_factory=list)
     content: bytearray = field(default_factory=bytearray)
-    copies: List[Copy] = field(default_factory=list)
+    copies: list[Copy] = field(default_factory=list)
 
 
 @dataclass(eq=False)
@@ -43,7 +42,7 @@ class Copy:
     offset: int
     name: str         # of its file, when the copy last existed
     is_certain: bool  # otherwise these bytes may be there by chance
-    destroyed_by: Optional[Effect] = None
+    destroyed_by: Effect | None = None
     destroyed_at: int = 0   # the position of that effect
     is_write_intact: bool = True  # also the bytes that were written with it
 
@@ -57,7 +56,7 @@ class DiskSearch:
 
     def __init__(self, effects: Sequence[Effect], wanted: Iterable[Wanted],
                  known: Sequence[Wanted]):
-        self.copies: Dict[Wanted, List[Copy]] = {
+        self.copies: dict[Wanted, list[Copy]] = {
             command: [] for command in wanted}
         self._known = known
         self._searched_bytes = dict.fromkeys(self.copies, 0)
@@ -65,10 +64,10 @@ class DiskSearch:
                             for command in self.copies}
         self._writes = [effect for effect in effects
                         if isinstance(effect, Change) and effect.data]
-        self._names: Dict[str, _File] = {}
-        self._namings: List[Tuple[_Edit, _File]] = []
-        self._files: Dict[int, _File] = {}  # by the number of a change
-        self._kept_bytes: Dict[int, int] = {}  # of each undone change
+        self._names: dict[str, _File] = {}
+        self._namings: list[tuple[_Edit, _File]] = []
+        self._files: dict[int, _File] = {}  # by the number of a change
+        self._kept_bytes: dict[int, int] = {}  # of each undone change
         for position, effect in enumerate(effects):
             for file in self._apply(effect):
                 self._check_copies(file, effect, position)
@@ -93,7 +92,7 @@ class DiskSearch:
                 return True
         return False
 
-    def _apply(self, effect: Effect) -> Set[_File]:
+    def _apply(self, effect: Effect) -> set[_File]:
         """Returns the files whose name or content may have changed."""
         if isinstance(effect, (Crash, Sync)):
             return self._undo(effect)
@@ -115,7 +114,7 @@ class DiskSearch:
             self._find_copies(file, effect)
         return changed
 
-    def _undo(self, fault: Union[Crash, Sync]) -> Set[_File]:
+    def _undo(self, fault: Crash | Sync) -> set[_File]:
         for loss in fault.losses:
             self._kept_bytes[loss.change.number] = loss.kept_bytes
         changed = {self._files[loss.change.number] for loss in fault.losses}
@@ -213,7 +212,7 @@ def can_search(effects: Sequence[Effect]) -> bool:
     return total_bytes <= _MAX_BYTES
 
 
-def _offsets(part: bytes, whole: Union[bytes, bytearray], start: int,
+def _offsets(part: bytes, whole: bytes | bytearray, start: int,
              end: int) -> Iterator[int]:
     offset = whole.find(part, start, end)
     while offset >= 0:
@@ -222,7 +221,7 @@ def _offsets(part: bytes, whole: Union[bytes, bytearray], start: int,
 
 
 def _containing(command: Wanted, known: Sequence[Wanted]
-                ) -> List[Tuple[Wanted, int]]:
+                ) -> list[tuple[Wanted, int]]:
     """The other commands that contain this one, and where."""
     found = []
     for other in known:

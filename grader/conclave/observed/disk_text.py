@@ -8,8 +8,7 @@ the summary of faults on the last screen.
 from __future__ import annotations
 
 import textwrap
-from typing import (Callable, Dict, Iterable, List, Optional, Sequence, Tuple,
-                    Union)
+from typing import Callable, Iterable, Sequence
 
 from .disk_events import (DIRECTORY, Change, Crash, DiskHistory, Error, Event,
                           Loss, Sync)
@@ -25,7 +24,7 @@ _MADE = {"write": "written", "truncate": "truncated", "create": "created",
 _MAX_ENDING = 80     # characters about how a node ended
 _INCOMPLETE = "(too many disk operations: the later ones were not recorded)"
 
-End = Tuple[int, int, str]  # time_us, node, how
+End = tuple[int, int, str]  # time_us, node, how
 
 
 def describe(event: Event) -> str:
@@ -52,11 +51,11 @@ def _noun(kind: str) -> str:
             "truncate": "truncation"}.get(kind, kind)
 
 
-def _target(event: Union[Sync, Error]) -> str:
+def _target(event: Sync | Error) -> str:
     return event.name or "the directory"
 
 
-def timed_lines(history: DiskHistory) -> List[Tuple[int, int, str]]:
+def timed_lines(history: DiskHistory) -> list[tuple[int, int, str]]:
     """(time_us, node, text) for every event, and for the end of every sync."""
     lines = []
     for event in history.events:
@@ -72,7 +71,7 @@ def timed_lines(history: DiskHistory) -> List[Tuple[int, int, str]]:
     return sorted(lines, key=lambda line: line[0])
 
 
-def timeline_rows(history: DiskHistory) -> List[List[object]]:
+def timeline_rows(history: DiskHistory) -> list[list[object]]:
     """[time, end or null, node, "change"|"sync"|"fault", text] rows."""
     return [[event.time_us,
              event.ended_us if isinstance(event, Sync)
@@ -83,10 +82,10 @@ def timeline_rows(history: DiskHistory) -> List[List[object]]:
             if not isinstance(event, Crash) or event.losses]
 
 
-def refusals(history: DiskHistory, culprit: Optional[int]) -> Dict[str, str]:
+def refusals(history: DiskHistory, culprit: int | None) -> dict[str, str]:
     """By outcome, the last few operations that got it. The very last may be
     harmless, such as the removal of a file that need not exist."""
-    found: Dict[str, List[str]] = {}
+    found: dict[str, list[str]] = {}
     for outcome, error in history.refused if history.is_complete else ():
         if culprit in (None, error.node):
             found.setdefault(outcome, []).append(
@@ -121,13 +120,13 @@ def _effect(event: Event) -> str:
     return "undid " + _changes(losses, isinstance(event, Crash))
 
 
-def _losses(event: Event) -> List[Loss]:
+def _losses(event: Event) -> list[Loss]:
     return event.losses if isinstance(event, (Sync, Crash)) else []
 
 
 def _changes(losses: Iterable[Loss], mentions_sync: bool) -> str:
     """Lists changes: names first, and each file's writes together."""
-    groups: Dict[Tuple[object, ...], List[Loss]] = {}
+    groups: dict[tuple[object, ...], list[Loss]] = {}
     for loss in sorted(losses, key=lambda one: (
             one.change.kind not in ("create", "rename"), one.change.number)):
         change = loss.change
@@ -160,10 +159,10 @@ def _group(losses: Sequence[Loss], mentions_sync: bool) -> str:
                    else f" (no {sync} issued)")
 
 
-def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
+def summary(history: DiskHistory, ends: Sequence[End], culprit: int | None,
             unsynced: Sequence[Change], stack_text: Callable[[Change], str],
             is_shown: Callable[[Crash], bool] = lambda crash: True
-            ) -> List[str]:
+            ) -> list[str]:
     """The last faults and what each undid, then what is not durable yet.
 
     `stack_text` gives the source lines that made a change, or "". They are the
@@ -171,7 +170,7 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
     """
     if not history.is_complete:
         return []
-    lines: List[str] = []
+    lines: list[str] = []
     chosen = _chosen_faults(faults_in(history, is_shown), culprit)
     overdue = _overdue([event for event, _ in chosen], history)
     site = stack_text(overdue) if overdue else ""
@@ -189,7 +188,7 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
 
 
 def faults_in(history: DiskHistory, is_shown: Callable[[Crash], bool]
-              ) -> List[Event]:
+              ) -> list[Event]:
     return [event for event in history.events if is_fault(event)
             and (not isinstance(event, Crash) or is_shown(event))]
 
@@ -201,11 +200,11 @@ def time_of(event: Event) -> int:
     return event.time_us
 
 
-def _chosen_faults(all_faults: Sequence[Event], culprit: Optional[int]
-                   ) -> List[Tuple[Event, int]]:
+def _chosen_faults(all_faults: Sequence[Event], culprit: int | None
+                   ) -> list[tuple[Event, int]]:
     """The most informative faults in order of time, each with the number of
     faults of that node that read the same."""
-    similar: Dict[Tuple[int, str], List[Event]] = {}
+    similar: dict[tuple[int, str], list[Event]] = {}
     for event in all_faults:
         similar.setdefault((event.node, describe(event)), []).append(event)
     faults = sorted(((events[-1], len(events)) for events in similar.values()),
@@ -243,7 +242,7 @@ def fault_line(event: Event, ends: Sequence[End]) -> str:
 
 
 def _overdue(faults: Sequence[Event], history: DiskHistory
-             ) -> Optional[Change]:
+             ) -> Change | None:
     """The lost change whose source line is most likely to help, if any."""
     last = {(loss.change.kind, loss.change.name): (loss.change, fault)
             for fault in faults for loss in _losses(fault)}

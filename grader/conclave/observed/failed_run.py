@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import (TYPE_CHECKING, Callable, Collection, Dict, Iterator, List,
-                    Mapping, Optional, Sequence, Tuple)
+from typing import (TYPE_CHECKING, Callable, Collection, Iterator, Mapping,
+                    Sequence)
 
 from ..common.layout import Member
 from ..common.table import Table
@@ -42,7 +42,7 @@ class Call:
     """A request that decodes, and its first reply."""
 
     request: Frame
-    reply: Optional[Frame]
+    reply: Frame | None
 
     @property
     def args(self) -> Mapping:
@@ -55,7 +55,7 @@ class Call:
         return msg if msg and not msg["outcome"] else {}
 
     @property
-    def frames(self) -> Tuple[int, ...]:
+    def frames(self) -> tuple[int, ...]:
         return tuple(one.n for one in (self.request, self.reply) if one)
 
     def fate(self) -> str:
@@ -82,21 +82,21 @@ class FailedRun:
     reports: Mapping[int, RaftState] = field(default_factory=dict)
     scripted: Collection[int] = ()        # the nodes that the test plays
     # What the failure says about itself:
-    culprit: Optional[int] = None
+    culprit: int | None = None
     rule: str = ""                        # the id of the violated rule
     entry: int = 0                        # the index that its violation names
     proof: Collection[int] = ()           # frame numbers
-    subject: Tuple[str, int] = ("", 0)    # as the check named it
-    wrong: Optional[Command] = None       # whose reply violates the rule
-    lost: Optional[LostEntries] = None   # in a restart
+    subject: tuple[str, int] = ("", 0)    # as the check named it
+    wrong: Command | None = None       # whose reply violates the rule
+    lost: LostEntries | None = None   # in a restart
 
     @property
     def is_about_reply(self) -> bool:
         return self.wrong is not None
 
     @cached_property
-    def calls(self) -> List[Call]:
-        replies: Dict[Tuple[int, int], Frame] = {}
+    def calls(self) -> list[Call]:
+        replies: dict[tuple[int, int], Frame] = {}
         for frame in self.frames:
             if frame.type == "REPLY":
                 replies.setdefault((frame.stream, frame.call_id), frame)
@@ -104,10 +104,10 @@ class FailedRun:
                 for frame in self.frames
                 if frame.type == "REQUEST" and frame.msg]
 
-    def calls_of(self, *methods: int) -> List[Call]:
+    def calls_of(self, *methods: int) -> list[Call]:
         return [call for call in self.calls if call.request.method in methods]
 
-    def cited(self, calls: Sequence[Call]) -> Optional[Call]:
+    def cited(self, calls: Sequence[Call]) -> Call | None:
         """The last of these calls that the failure cites as proof."""
         return next((call for call in reversed(calls)
                      if any(n in self.proof for n in call.frames)), None)
@@ -115,7 +115,7 @@ class FailedRun:
     def group_of(self, node: int) -> int:
         return self.members.get(node, Member()).group
 
-    def nodes_of(self, group: int) -> List[int]:
+    def nodes_of(self, group: int) -> list[int]:
         return [node for node in self.members if self.group_of(node) == group]
 
     def status(self, node: int) -> str:
@@ -126,7 +126,7 @@ class FailedRun:
                      if one.node == node), END)
         return {END: "down", PAUSE: "paused"}.get(last, "up")
 
-    def applied(self) -> Iterator[Tuple[int, Act]]:
+    def applied(self) -> Iterator[tuple[int, Act]]:
         """(node, act) for the first time that each group applied an index."""
         seen = set()
         for node, act in sorted(
@@ -137,11 +137,11 @@ class FailedRun:
                 seen.add((self.group_of(node), act.index))
                 yield node, act
 
-    def faults(self, nodes: Collection[Optional[int]]) -> List[Event]:
+    def faults(self, nodes: Collection[int | None]) -> list[Event]:
         """The crashes, restarts and pauses of some nodes. A restart that
         follows its crash at once shares the crash's line."""
-        events: List[Event] = []
-        last: Dict[int, Tuple[Lifecycle, int]] = {}
+        events: list[Event] = []
+        last: dict[int, tuple[Lifecycle, int]] = {}
         for one in self.lifecycle:
             before, at = last.get(one.node, (None, 0))
             if one.node in nodes and before and before.kind == END \
@@ -154,9 +154,9 @@ class FailedRun:
             last[one.node] = one, len(events) - 1
         return events
 
-    def elections(self) -> List[Event]:
+    def elections(self) -> list[Event]:
         """The first AppendEntries of each leader and term."""
-        first: Dict[Tuple[int, int], Frame] = {}
+        first: dict[tuple[int, int], Frame] = {}
         for call in self.calls_of(Method.APPEND_ENTRIES):
             first.setdefault((call.request.frm, call.args["term"]),
                              call.request)
@@ -169,13 +169,13 @@ class LabReport:
     """What a lab adds to its failure reports. It is REPORT in the lab's
     tests/report.py; a lab without that file gets the history of a key."""
 
-    history: Callable[[FailedRun], Optional[History]] = lambda run: None
+    history: Callable[[FailedRun], History | None] = lambda run: None
     # Replaces the table of Raft's state.
-    state: Callable[[FailedRun], Optional[Table]] = lambda run: None
+    state: Callable[[FailedRun], Table | None] = lambda run: None
     # Adds columns to that table: heading -> node -> cell.
     columns: Callable[[FailedRun], Mapping[str, Mapping[int, str]]] = \
         lambda run: {}
-    entry: Optional[EntryText] = None  # describes a log entry
+    entry: EntryText | None = None  # describes a log entry
     # Methods that an idle cluster calls too. A report shows only their news.
     background: Collection[int] = ()
     # Whether a coroutine of a healthy cluster waits like this too.

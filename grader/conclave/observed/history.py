@@ -8,7 +8,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Iterable, List, Optional, Sequence, Tuple
+from typing import Iterable, Sequence
 
 MAX_EVENTS = 24  # of a history: the last ones
 _MAX_FRAMES = 3  # that one line cites
@@ -26,9 +26,9 @@ class Subject:
 @dataclass(frozen=True)
 class Event:
     time_us: int
-    node: Optional[int]           # the node that acted, if it is known
+    node: int | None           # the node that acted, if it is known
     text: str
-    frames: Tuple[int, ...] = ()  # numbers of the frames that show it
+    frames: tuple[int, ...] = ()  # numbers of the frames that show it
     count: int = 1                # how often it happened; this is the last
     is_command: bool = False      # a client's, which is also a test's step
     first_us: int = 0             # when it first happened, if `count` > 1
@@ -45,12 +45,12 @@ class Event:
 @dataclass(frozen=True)
 class History:
     subject: Subject
-    events: Tuple[Event, ...]  # in order of time
+    events: tuple[Event, ...]  # in order of time
     focus: Event               # the last one that is about the subject
     omitted: int = 0           # earlier events
     is_pinned: bool = False    # the debugger opens at the focus, not a suspect
 
-    def first_copies(self) -> List[str]:
+    def first_copies(self) -> list[str]:
         """The line of the first copy, if the last event repeats a request."""
         at = first_copy([event.request for event in self.events])
         return [] if at is None else [str(self.events[at])]
@@ -62,7 +62,7 @@ class History:
             return replace(self, events=events or self.events)
         return replace(self, events=events, focus=events[-1])
 
-    def lines(self) -> List[str]:
+    def lines(self) -> list[str]:
         """A heading, and a line for each event."""
         has_frames = any(event.frames for event in self.events)
         return [
@@ -71,7 +71,7 @@ class History:
             *map(str, self.events)]
 
 
-def first_copy(requests: Sequence[str]) -> Optional[int]:
+def first_copy(requests: Sequence[str]) -> int | None:
     """If the last request repeats an earlier one, the index of that one."""
     if requests and requests[-1] and requests[-1] in requests[:-1]:
         return requests.index(requests[-1])
@@ -79,13 +79,13 @@ def first_copy(requests: Sequence[str]) -> Optional[int]:
 
 
 def history_of(subject: Subject, events: Iterable[Event],
-               context: Iterable[Event] = ()) -> Optional[History]:
+               context: Iterable[Event] = ()) -> History | None:
     """Orders the events and merges repeats. `context`, such as crashes, is
     kept from the subject's first event on. None if nothing happened."""
     own = sorted(events, key=lambda event: event.time_us)
     if not own:
         return None
-    merged: List[Event] = []
+    merged: list[Event] = []
     focus = own[-1]
     later = [event for event in context if event.time_us >= own[0].time_us]
     # A test injects a fault at the same instant at which it got a reply.

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from typing import (Callable, Collection, Iterable, List, Optional, Sequence,
-                    Tuple)
+from typing import Callable, Collection, Iterable, Sequence
 
 from ..common.patience import POLL_S
 from ..common.resp import Word, encode_command
@@ -18,7 +17,7 @@ _MAX_KEYS = 3        # of a subject
 _MAX_TEXT = 60       # characters of a command; half as many of its reply
 
 
-def failed_command(run: FailedRun) -> Optional[Command]:
+def failed_command(run: FailedRun) -> Command | None:
     """The command that the failure is about, if the record leaves no doubt.
 
     That is the command whose reply has just come, or else the oldest one that
@@ -40,14 +39,14 @@ def failed_command(run: FailedRun) -> Optional[Command]:
                  and one.began_us >= ends.get(one.node, 0)), None)
 
 
-def subject_of(words: Sequence[Word]) -> Tuple[str, int]:
+def subject_of(words: Sequence[Word]) -> tuple[str, int]:
     """The `subject` of a check of an earlier command's reply. Without it, a
     report shows the keys of the last command."""
     keys = keys_of(words_of(encode_command(*words)))
     return subject_of_keys(dict.fromkeys(keys))
 
 
-def subject_of_keys(keys: Iterable[bytes]) -> Tuple[str, int]:
+def subject_of_keys(keys: Iterable[bytes]) -> tuple[str, int]:
     return " ".join([_KEYS, *(key.hex() for key in keys)]), 0
 
 
@@ -90,12 +89,12 @@ def is_idle(run: FailedRun) -> bool:
 
 
 def command_events(run: FailedRun, is_wanted: Callable[[Command], bool],
-                   shows_refusals: bool = False) -> List[Event]:
+                   shows_refusals: bool = False) -> list[Event]:
     """Commands at the time of their replies. Refusals, unanswered reads and
     repeated reads are left out, unless they failed or came last."""
     failed = failed_command(run)
-    events: List[Event] = []
-    last_read: Tuple[object, ...] = ()
+    events: list[Event] = []
+    last_read: tuple[object, ...] = ()
     wanted = sorted(filter(is_wanted, run.commands),
                     key=lambda one: one.time_us)
     last_copy = {command.words: command for command in wanted}
@@ -113,12 +112,12 @@ def command_events(run: FailedRun, is_wanted: Callable[[Command], bool],
     return events
 
 
-def key_events(run: FailedRun, keys: Collection[bytes]) -> List[Event]:
+def key_events(run: FailedRun, keys: Collection[bytes]) -> list[Event]:
     return command_events(run, lambda one: not set(keys).isdisjoint(one.keys))
 
 
 def key_history(run: FailedRun, context: Iterable[Event] = ()
-                ) -> Optional[History]:
+                ) -> History | None:
     """With the elections, and the faults of the nodes that answered."""
     keys = failed_keys(run)
     events = key_events(run, keys)

@@ -7,7 +7,7 @@ checks here need only every RequestVote and its reply.
 
 from __future__ import annotations
 
-from typing import AbstractSet, Dict, Iterator, Optional, Tuple, TypeVar
+from typing import AbstractSet, Iterator, TypeVar
 
 from .afterwards import leads, Votes
 from .frames import Frame, Method
@@ -16,13 +16,13 @@ from .record import Act, Violation
 _MAX_TERMS = 8  # for which a committed entry is remembered
 _MAX_ENTRIES = 100  # for which the voters are remembered
 
-Voters = Optional[AbstractSet[int]]  # None: they are unknown
+Voters = AbstractSet[int] | None  # None: they are unknown
 _Key = TypeVar("_Key")
 _Value = TypeVar("_Value")
 
 
 def _remember(
-    table: Dict[_Key, _Value], key: _Key, value: _Value, limit: int
+    table: dict[_Key, _Value], key: _Key, value: _Value, limit: int
 ) -> None:
     table[key] = value
     if len(table) > limit:
@@ -32,18 +32,18 @@ def _remember(
 class LeaderChecks:
     def __init__(self, first_voters: Voters, can_change: bool):
         """`can_change` says whether an entry can name other voters."""
-        self.last_applied: Optional[Tuple[int, Act]] = None  # and by whom
+        self.last_applied: tuple[int, Act] | None = None  # and by whom
         self._voters = first_voters  # after that entry
         self._can_change = can_change
         # The voters in the log that ends with an index and a term.
-        self._voters_at: Dict[Tuple[int, int], Voters] = {}
+        self._voters_at: dict[tuple[int, int], Voters] = {}
         self._first_voters = first_voters
         self._votes = Votes()
-        self._campaigns: Dict[int, Frame] = {}  # each node's latest request
+        self._campaigns: dict[int, Frame] = {}  # each node's latest request
         self._highest_term = 0  # of any candidate or leader
-        self._first_append: Optional[Frame] = None  # of the latest leader
+        self._first_append: Frame | None = None  # of the latest leader
         # For a term, an entry that was committed in that term or before.
-        self._committed: Dict[int, Tuple[int, Act]] = {}
+        self._committed: dict[int, tuple[int, Act]] = {}
 
     def take_entry(self, node: int, act: Act, named: Voters) -> None:
         """A node is the first to apply an entry, which may name voters."""

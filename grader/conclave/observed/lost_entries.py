@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import enum
 from dataclasses import dataclass
-from typing import List, Optional, Sequence, Tuple, Union
+from typing import Sequence
 
 from .disk_search import Copy, DiskSearch, can_search
 from .promised_entries import Entry, Promises
@@ -40,7 +40,7 @@ _WRITING_FAILED = (Fate.NEVER_WRITTEN, Fate.UNDONE, Fate.DESTROYED)
 class LostEntry:
     index: int
     fate: Fate
-    copy: Optional[Copy] = None  # the last one that existed
+    copy: Copy | None = None  # the last one that existed
 
 
 @dataclass
@@ -49,17 +49,17 @@ class LostEntries:
 
     recovery: Recovery
     since_us: int             # when the first of them reached the node
-    entries: List[LostEntry]  # by index
+    entries: list[LostEntry]  # by index
     subject: LostEntry        # the one that the failure is about
     # The crashes and failed syncs that can have contributed.
-    faults: List[Union[Crash, Sync]]
-    crashes_us: List[int]     # all those of the node
-    power_failure: Optional[Effect]  # the imagined one, if a copy recovered
+    faults: list[Crash | Sync]
+    crashes_us: list[int]     # all those of the node
+    power_failure: Effect | None  # the imagined one, if a copy recovered
 
-    def telling_runs(self) -> List[List[LostEntry]]:
+    def telling_runs(self) -> list[list[LostEntry]]:
         """The consecutive entries with one fate that explain the failure: the
         first whose writing failed, and the subject's own."""
-        runs: List[List[LostEntry]] = []
+        runs: list[list[LostEntry]] = []
         for entry in self.entries:
             if runs and (runs[-1][-1].fate, runs[-1][-1].index + 1) == \
                     (entry.fate, entry.index):
@@ -81,7 +81,7 @@ class LostEntries:
 
 
 def find(run: FailedRun, rule: str, named: int, unsynced: Sequence[Change]
-         ) -> Optional[LostEntries]:
+         ) -> LostEntries | None:
     """The latest loss, preferably the culprit's. `rule` is the violated rule
     about entries, or "", and `named` is the failure's index, or 0."""
     if not run.disks.is_complete:
@@ -128,7 +128,7 @@ def _first_to_lack(run: FailedRun, last: Recovery, entry: Entry) -> Recovery:
     return first
 
 
-def _recoveries(run: FailedRun, rule: str) -> List[Recovery]:
+def _recoveries(run: FailedRun, rule: str) -> list[Recovery]:
     """Each node's last restart, and its last copy if no sync has followed."""
     restarts, copies = {}, {}
     for effect in run.disks._effects:
@@ -145,10 +145,10 @@ def _recoveries(run: FailedRun, rule: str) -> List[Recovery]:
 
 
 def _effects_before(run: FailedRun, recovery: Recovery,
-                    unsynced: Sequence[Change]) -> List[Effect]:
+                    unsynced: Sequence[Change]) -> list[Effect]:
     """Those that made the disk which the recovery found, without its own. A
     copy starts from the disk that a power failure would leave now."""
-    effects: List[Effect] = []
+    effects: list[Effect] = []
     for effect in run.disks._effects:
         if effect is recovery and not recovery.is_copy:
             while effects and (isinstance(effects[-1], Change) or isinstance(
@@ -162,9 +162,9 @@ def _effects_before(run: FailedRun, recovery: Recovery,
     return [*effects, Crash(run.end_us, recovery.node, True, losses)]
 
 
-def _explain(run: FailedRun, recovery: Recovery, effects: List[Effect],
-             promises: Promises, missing: List[Entry], named: int
-             ) -> Optional[LostEntries]:
+def _explain(run: FailedRun, recovery: Recovery, effects: list[Effect],
+             promises: Promises, missing: list[Entry], named: int
+             ) -> LostEntries | None:
     missing = [entry for position, entry in enumerate(missing)
                if position < _MAX_ENTRIES or entry.index == named]
     since_us = min(entry.command.since_us for entry in missing)
@@ -198,7 +198,7 @@ def _explain(run: FailedRun, recovery: Recovery, effects: List[Effect],
 
 
 def _undoing(effects: Sequence[Effect], entry: Entry
-             ) -> List[Union[Crash, Sync]]:
+             ) -> list[Crash | Sync]:
     """The faults that undid a change which preceded the entry's promise."""
     return [effect for effect in effects if isinstance(effect, (Crash, Sync))
             and effect.time_us >= entry.command.since_us
@@ -211,7 +211,7 @@ class _Fates:
     """What the search can tell about each missing entry."""
 
     def __init__(self, run: FailedRun, recovery: Recovery,
-                 effects: List[Effect], promises: Promises,
+                 effects: list[Effect], promises: Promises,
                  missing: Sequence[Entry]):
         self._effects = effects
         self._snapshot_index = max(
@@ -237,7 +237,7 @@ class _Fates:
                 return True
         return False
 
-    def of(self, entry: Entry) -> Tuple[Fate, Optional[Copy]]:
+    def of(self, entry: Entry) -> tuple[Fate, Copy | None]:
         if self._search is None or entry.command not in self._search.copies:
             return Fate.UNKNOWN, None
         copies = self._search.copies[entry.command]

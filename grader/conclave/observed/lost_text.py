@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Callable, List, Sequence
+from typing import Callable, Sequence
 
 from .lost_entries import Fate, LostEntries, LostEntry
 from .disk_events import Change, Crash
@@ -14,10 +14,10 @@ from . import disk_text
 
 
 def lines(lost: LostEntries, has_several_nodes: bool,
-          stack_text: Callable[[Change], str]) -> List[str]:
+          stack_text: Callable[[Change], str]) -> list[str]:
     """At most two sentences. `stack_text` is as in disk_text.summary."""
     node = f"node {lost.recovery.node}: " if has_several_nodes else ""
-    found: List[str] = []
+    found: list[str] = []
     for run in lost.telling_runs():
         cause = run[0].copy and run[0].copy.destroyed_by
         site = stack_text(cause) if isinstance(cause, Change) else ""

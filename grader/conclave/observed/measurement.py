@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import pathlib
 from dataclasses import dataclass, field
-from typing import Dict, List, Mapping, Sequence, Tuple
+from typing import Mapping, Sequence
 
 RECORDED = "reference_times.json"  # in a lab's tests/
 PERCENTS = (*range(0, 100, 2), 99)
@@ -23,7 +23,7 @@ class Curve:
     setting: str
     own: Sequence[float]
     reference: Sequence[float]
-    published: Sequence[Tuple[float, float]] = ()  # (ms, percent)
+    published: Sequence[tuple[float, float]] = ()  # (ms, percent)
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class Measurement:
     published_label: str = "Published"
 
 
-def percentiles(times_ms: Sequence[float]) -> List[float]:
+def percentiles(times_ms: Sequence[float]) -> list[float]:
     """Returns the time at each of PERCENTS, or nothing without times."""
     ordered = sorted(times_ms)
     if not ordered:
@@ -55,5 +55,5 @@ def percentiles(times_ms: Sequence[float]) -> List[float]:
 def recorded(module_file: str, check: str) -> Series:
     """Returns the reference solution's series for a check in that module."""
     path = pathlib.Path(module_file).with_name(RECORDED)
-    checks: Dict[str, Series] = json.loads(path.read_text(encoding="utf-8"))
+    checks: dict[str, Series] = json.loads(path.read_text(encoding="utf-8"))
     return checks[check]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import io
 import re
-from typing import Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Iterator, NamedTuple, Sequence
 
 from ..common.controls import escaped
 from .byte_text import quoted
@@ -24,7 +24,7 @@ _SHOWN_RECORDS = 3
 _SHOWN_BYTES = 24
 
 # (method, "name", "request" or "reply") -> what the node declared
-_declared: Dict[Tuple[int, str], str] = {}
+_declared: dict[tuple[int, str], str] = {}
 
 
 class _Field(NamedTuple):
@@ -47,12 +47,12 @@ def forget() -> None:
     _declared.clear()
 
 
-def names() -> Dict[int, str]:
+def names() -> dict[int, str]:
     return {method: text for (method, what), text in _declared.items()
             if what == "name"}
 
 
-def name_of(method: int) -> Optional[str]:
+def name_of(method: int) -> str | None:
     return _declared.get((method, "name"))
 
 
@@ -73,8 +73,8 @@ def body_text(method: int, kind: str, body: bytes, size: int) -> str:
     return text
 
 
-def _parse(tokens: Iterator[re.Match[str]], is_record: bool) -> List[_Field]:
-    fields: List[_Field] = []
+def _parse(tokens: Iterator[re.Match[str]], is_record: bool) -> list[_Field]:
+    fields: list[_Field] = []
     for token in tokens:
         name, kind, bracket = token.groups()
         if token[0] == "]" and is_record and fields:
@@ -108,7 +108,7 @@ def _text(field: _Field, stream: io.BytesIO, size: int) -> str:
     if field.kind in _BYTES:
         return f"{field.name} {number(field.kind)}"
     count = size if field.kind == _TO_THE_END else number("u32")
-    records: List[str] = []
+    records: list[str] = []
     while len(records) < count and stream.tell() < size:
         records.append(" ".join(_text(one, stream, size)
                                 for one in field.record))

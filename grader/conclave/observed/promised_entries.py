@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Dict, List, Mapping, Optional, Tuple
+from typing import Any, Mapping
 
 from .disk_search import Wanted
 from .failed_run import FailedRun
@@ -21,7 +21,7 @@ class Entry:
     command: Wanted  # without bytes if it is empty or unknown
     leader_term: int = 0  # of the request that brought it
     is_accepted: bool = False  # the node has accepted that request
-    promised_us: Optional[int] = None
+    promised_us: int | None = None
     # A later request ended before it, so faulty code may have truncated it.
     may_be_truncated: bool = False
 
@@ -30,15 +30,15 @@ class Promises:
     """What a node has received and acknowledged up to some time."""
 
     def __init__(self, run: FailedRun, node: int, until_us: int):
-        self.commands: List[Wanted] = []  # also those of replaced entries
+        self.commands: list[Wanted] = []  # also those of replaced entries
         self._run, self._node, self._until_us = run, node, until_us
-        self._log: Dict[int, Entry] = {}
-        self._unpromised: List[Entry] = []
+        self._log: dict[int, Entry] = {}
+        self._unpromised: list[Entry] = []
         self._term = 0
         # The node may still hold these, and would then not write them again.
-        self._before_snapshot: Dict[Tuple[int, int], Wanted] = {}
+        self._before_snapshot: dict[tuple[int, int], Wanted] = {}
         # By index, when a dropped entry arrived that may be sent again.
-        self._dropped_since_us: Dict[int, int] = {}
+        self._dropped_since_us: dict[int, int] = {}
         self._led_since_us = _terms_led(run, node)
         replies = {(frame.stream, frame.call_id): frame for frame in run.frames
                    if frame.type == "REPLY" and frame.frm == node
@@ -57,7 +57,7 @@ class Promises:
             except BadBytes:
                 continue  # The node cannot decode it either.
 
-    def entries(self) -> List[Entry]:
+    def entries(self) -> list[Entry]:
         return [entry for _, entry in sorted(self._log.items())
                 if entry.promised_us is not None]
 
@@ -80,7 +80,7 @@ class Promises:
                 self._log[act.index] = Entry(act.index, act.term, command,
                                              promised_us=act.time_us)
 
-    def _append(self, request: Frame, reply: Optional[Frame]) -> None:
+    def _append(self, request: Frame, reply: Frame | None) -> None:
         args, reader = _head_of(request, Method.APPEND_ENTRIES.request)
         result = reply and reply.msg or {}
         if args["term"] < self._term and not result.get("success"):
@@ -150,9 +150,9 @@ class Promises:
                      if index < first_index}
 
 
-def _terms_led(run: FailedRun, node: int) -> Dict[int, int]:
+def _terms_led(run: FailedRun, node: int) -> dict[int, int]:
     """For each term that the node led, the time of its first request."""
-    first_us: Dict[int, int] = {}
+    first_us: dict[int, int] = {}
     led = set()
     for frame in run.frames:
         if frame.type != "REQUEST" or frame.frm != node or frame.method \
@@ -169,20 +169,20 @@ def _terms_led(run: FailedRun, node: int) -> Dict[int, int]:
     return {term: first_us[term] for term in led}
 
 
-def _head_of(request: Frame, fields: Any) -> Tuple[Mapping[str, int], Reader]:
+def _head_of(request: Frame, fields: Any) -> tuple[Mapping[str, int], Reader]:
     """All fields but the last, which the record may have cut short."""
     reader = Reader(request.payload)
     reader.fields(_REQUEST_HEAD)
     return reader.fields(fields[:-1]), reader
 
 
-def _entries_in(reader: Reader, payload_bytes: int) -> List[Tuple[int, bytes]]:
+def _entries_in(reader: Reader, payload_bytes: int) -> list[tuple[int, bytes]]:
     """The term and the recorded bytes of each entry. A command that is cut
     short gets none if others follow, because they may begin alike."""
     count = reader.number("u32")
     if count * _ENTRY_HEAD_BYTES > payload_bytes:
         raise BadBytes("the entry count is too large")
-    entries: List[Tuple[int, bytes]] = []
+    entries: list[tuple[int, bytes]] = []
     while len(entries) < count and \
             len(reader.data) - reader.at >= _ENTRY_HEAD_BYTES:
         term, size = reader.number("u64"), reader.number("u32")

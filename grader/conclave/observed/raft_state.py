@@ -4,7 +4,7 @@ node reports about itself."""
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Dict, Iterable, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Iterable, NamedTuple, Sequence
 
 from .frames import Frame, Method
 from .record import APPLY, RESTORE, START, Act
@@ -21,9 +21,9 @@ class Run(NamedTuple):
     term: int
 
 
-def runs_of(entries: Iterable[Tuple[int, int]]) -> List[Run]:
+def runs_of(entries: Iterable[tuple[int, int]]) -> list[Run]:
     """From (index, term) in the order of the indexes."""
-    runs: List[Run] = []
+    runs: list[Run] = []
     for index, term in entries:
         if runs and (runs[-1].last + 1, runs[-1].term) == (index, term):
             runs[-1] = runs[-1]._replace(last=index)
@@ -36,20 +36,20 @@ def runs_of(entries: Iterable[Tuple[int, int]]) -> List[Run]:
 class RaftState:
     """None stands for a value that is not known."""
 
-    role: Optional[str] = None
-    term: Optional[int] = None
-    vote: Optional[int] = None
-    commit: Optional[int] = None
-    applied: Optional[int] = None
+    role: str | None = None
+    term: int | None = None
+    vote: int | None = None
+    commit: int | None = None
+    applied: int | None = None
     base: int = 0  # the last index of the snapshot; only self-reported
-    log: List[Run] = field(default_factory=list)  # its end; only self-reported
-    last_frame: Optional[Frame] = None  # the latest one that shows its log
+    log: list[Run] = field(default_factory=list)  # its end; only self-reported
+    last_frame: Frame | None = None  # the latest one that shows its log
     acknowledged: int = 0  # the highest match_index in last_frame's term
     # Index -> term of the entries that it has shown as leader of this term.
-    sent: Dict[int, int] = field(default_factory=dict)
+    sent: dict[int, int] = field(default_factory=dict)
 
 
-def self_reported(line: str) -> Optional[RaftState]:
+def self_reported(line: str) -> RaftState | None:
     """Parses the line of conclave_raft_state (handout/node/raft_status.c)."""
     try:
         role, *words = line.split()
@@ -108,7 +108,7 @@ def _learn_volatile(state: RaftState, frame: Frame) -> None:
         state.last_frame = frame
 
 
-def _applied(acts: Sequence[Act]) -> Optional[int]:
+def _applied(acts: Sequence[Act]) -> int | None:
     """The index of the state machine in the latest incarnation."""
     return next((act.index for act in reversed(acts)
                  if act.kind in (START, APPLY, RESTORE)), None)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import pathlib
-from typing import Dict, Iterator, List, Mapping, Optional, Set, Tuple
+from typing import Iterator, Mapping
 
 from .acts import _parse
 from .afterwards import (
@@ -33,7 +33,7 @@ class ActsFile:
         self._offset = 0
         path.unlink(missing_ok=True)
 
-    def read(self) -> List[Act]:
+    def read(self) -> list[Act]:
         try:
             with self._path.open("rb") as file:
                 file.seek(self._offset)
@@ -60,14 +60,14 @@ class RunningChecks:
     def __init__(self, groups: Mapping[int, int]):
         """`groups` has each node's replica group."""
         self._groups = groups
-        self._leaders: Dict[Tuple[int, int], Frame] = {}
-        self._votes: Dict[Tuple[int, int], Tuple[int, Frame]] = {}
-        self._first: Dict[int, Dict[Tuple[bool, int],
-                                    Tuple[int, Act, str]]] = {
+        self._leaders: dict[tuple[int, int], Frame] = {}
+        self._votes: dict[tuple[int, int], tuple[int, Frame]] = {}
+        self._first: dict[int, dict[tuple[bool, int],
+                                    tuple[int, Act, str]]] = {
             group: {} for group in groups.values()
         }
-        self._restored: Dict[int, bool] = {}
-        self._applied: Dict[int, Optional[int]] = dict.fromkeys(groups, 0)
+        self._restored: dict[int, bool] = {}
+        self._applied: dict[int, int | None] = dict.fromkeys(groups, 0)
 
     def check_frame(self, frame: Frame) -> Iterator[Violation]:
         if self._groups[frame.frm] != self._groups[frame.to] or not frame.msg:
@@ -83,7 +83,7 @@ class RunningChecks:
         """Some of the node's acts may be missing before the next ones."""
         self._applied[node] = None
 
-    def check_acts(self, node: int, acts: List[Act]) -> Iterator[Violation]:
+    def check_acts(self, node: int, acts: list[Act]) -> Iterator[Violation]:
         group, applied = self._groups[node], self._applied[node]
         yield from other_than_elsewhere({node: acts}, 0, self._first[group],
                                         self._restored)
@@ -100,7 +100,7 @@ class RunningChecks:
     def _forget(self, group: int) -> None:
         """Keeps the entries after a lagging node's position, because that is
         where its log can differ."""
-        near: Set[int] = set()
+        near: set[int] = set()
         for node, applied in self._applied.items():
             if self._groups[node] == group and applied is not None:
                 near.update(range(applied - _NEAR, applied + _NEAR))

@@ -7,7 +7,6 @@ so its own log must show that the vote was wrong.
 
 from __future__ import annotations
 
-from typing import Optional
 
 from .failed_run import Call, FailedRun
 from .frames import Method
@@ -19,7 +18,7 @@ VOTE_RULES = ("vote-once", "grant-term", "vote-granted")
 _LOG_RULES = ("leader-completeness", "log-check")
 
 
-def vote_for_stale_log(run: FailedRun) -> Optional[Event]:
+def vote_for_stale_log(run: FailedRun) -> Event | None:
     """The culprit's last vote, if its own log was more up to date. It has the
     time of the decision, because the reply first waits for a sync."""
     voter = run.culprit

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Dict, NamedTuple, Sequence, Tuple
+from typing import NamedTuple, Sequence
 
 from ..observed.frames import OUTCOMES, Frame, field_texts, own_label
 from ..observed.named_messages import name_of
@@ -18,7 +18,7 @@ _REPLIES = {"RequestVote": "VoteReply", "AppendEntries": "AppendReply",
             "InstallSnapshot": "SnapshotReply"}
 
 
-def kinds_of(method: str) -> Tuple[str, str]:
+def kinds_of(method: str) -> tuple[str, str]:
     """The types of a method's request and reply."""
     return method, _REPLIES.get(method, method + "Reply")
 
@@ -45,7 +45,7 @@ class Message(NamedTuple):
     is_leaders: bool  # the caller led the request's term
 
     @property
-    def link(self) -> Tuple[int, int]:
+    def link(self) -> tuple[int, int]:
         return self.frame.frm, self.frame.to
 
     @property
@@ -53,7 +53,7 @@ class Message(NamedTuple):
         return self.frame.type == "REQUEST"
 
     @property
-    def call(self) -> Tuple[int, int]:
+    def call(self) -> tuple[int, int]:
         return self.frame.stream, self.frame.call_id
 
     @property
@@ -109,7 +109,7 @@ class Message(NamedTuple):
                                 value if len(value) <= _MAX_VALUE else "",
                                 sequence and f"#{sequence}"]))
 
-    def _body(self) -> Dict[str, str]:
+    def _body(self) -> dict[str, str]:
         body = {}
         for name, value in {**(self.frame.msg or {}),
                             **field_texts(self.frame)}.items():

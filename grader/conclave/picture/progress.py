@@ -3,18 +3,17 @@ design keeps them in variables of its own."""
 
 from __future__ import annotations
 
-from typing import Dict, Optional, Set, Tuple
 
 from .messages import Message
 
-_Key = Tuple[Optional[int], int, int]  # term, caller and callee
+_Key = tuple[int | None, int, int]  # term, caller and callee
 
 
 class Progress:
     def __init__(self) -> None:
-        self._granted: Set[_Key] = set()
-        self._next: Dict[_Key, int] = {}
-        self._match: Dict[_Key, int] = {}
+        self._granted: set[_Key] = set()
+        self._next: dict[_Key, int] = {}
+        self._match: dict[_Key, int] = {}
 
     def sent(self, request: Message) -> None:
         if request.kind == "AppendEntries":
@@ -36,12 +35,12 @@ class Progress:
             match = asked["last_included_index"]
         self._match[key] = max(match, self._match.get(key, 0))
 
-    def votes(self, term: Optional[int], candidate: int) -> int:
+    def votes(self, term: int | None, candidate: int) -> int:
         """The count includes the candidate's own vote."""
         return 1 + sum(key[:2] == (term, candidate) for key in self._granted)
 
-    def indexes(self, term: Optional[int], leader: int,
-                peer: int) -> Tuple[Optional[int], int]:
+    def indexes(self, term: int | None, leader: int,
+                peer: int) -> tuple[int | None, int]:
         """Where the latest request started, or after the match if that is
         later; and the highest index that the peer has acknowledged."""
         key = term, leader, peer

@@ -6,8 +6,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import lru_cache
 from html import escape
-from typing import (Collection, Dict, Iterator, List, Mapping, NamedTuple,
-                    Optional, Sequence, Tuple)
+from typing import Collection, Iterator, Mapping, NamedTuple, Sequence
 
 from . import tag_rows
 from .shapes import Box, tips, letter_width, path, svg, text
@@ -24,13 +23,13 @@ _NOTE = "Time is not to scale. Dashed: not there yet. Cross: lost."
 
 @dataclass(eq=False)
 class Event:
-    node: Optional[int]  # None: it concerns the whole network
+    node: int | None  # None: it concerns the whole network
     time_us: int
-    tag: Optional[tag_rows.Tag] = None  # None: a dot. Up to 3 lines.
-    source: Optional[Event] = None  # where its arrow starts
+    tag: tag_rows.Tag | None = None  # None: a dot. Up to 3 lines.
+    source: Event | None = None  # where its arrow starts
     fate: str = "delivered"  # of its arrow; or "flying" or "lost"
     is_cut: bool = False  # One line joins all such events.
-    is_running: Optional[bool] = None  # if the node stops or starts here
+    is_running: bool | None = None  # if the node stops or starts here
     frame: int = 0  # the number of its arrow's message in the proxy's record
     detail: str = ""  # that message in words
 
@@ -55,7 +54,7 @@ class SpaceTime(NamedTuple):
             yield self.faults
 
 
-def _lines(tag: tag_rows.Tag) -> List[str]:
+def _lines(tag: tag_rows.Tag) -> list[str]:
     return str(tag.label).split("\n")
 
 
@@ -74,9 +73,9 @@ def _reach(event: Event) -> float:
     return max(0, _size(event).real / 2 - 9) if event.source else 0
 
 
-def _columns(events: Sequence[Event]) -> Dict[Event, float]:
+def _columns(events: Sequence[Event]) -> dict[Event, float]:
     """Each event is right of all earlier ones, and clear of its neighbors."""
-    columns: Dict[Event, float] = {}
+    columns: dict[Event, float] = {}
     free = {event.node: 4.0 for event in events}
     x, latest_us = 0.0, None
     for event in events:
@@ -102,7 +101,7 @@ def _columns(events: Sequence[Event]) -> Dict[Event, float]:
 
 
 @lru_cache(maxsize=4 * MOST_EVENTS)  # The demo draws four times a second.
-def _bend(end: complex, boxes: Tuple[Box, ...]) -> List[complex]:
+def _bend(end: complex, boxes: tuple[Box, ...]) -> list[complex]:
     """The control points of the straightest curve from 0 that avoids boxes."""
     fewest, best = float("inf"), []
     for first, second in _BENDS:
@@ -153,7 +152,7 @@ def _arrow(event: Event, source: Box, target: Box,
             + "</g>")
 
 
-def _lanes(boxes: Mapping[Event, Box], lanes: Mapping[Optional[int], float],
+def _lanes(boxes: Mapping[Event, Box], lanes: Mapping[int | None, float],
            width: float, stopped: Collection[int]) -> Iterator[str]:
     for node, y in lanes.items():
         if node is not None:
@@ -199,7 +198,7 @@ def draw(diagram: SpaceTime, heights: Mapping[int, float]) -> str:
     shrink = min(max(1, needed / _WIDTH, len(heights) / 5), _MOST_SHRINK)
     width = max(needed, _WIDTH * shrink)
     stretch = min(1.8, width / needed)
-    lanes: Dict[Optional[int], float] = {None: 15}
+    lanes: dict[int | None, float] = {None: 15}
     lanes.update((node, round(y * shrink)) for node, y in heights.items())
     boxes = {event: Box(complex(round(x * stretch), lanes[event.node]),
                         _size(event)) for event, x in columns.items()}

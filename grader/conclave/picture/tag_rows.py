@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Iterable, Iterator, Mapping, NamedTuple, Sequence, Tuple
+from typing import Iterable, Iterator, Mapping, NamedTuple, Sequence
 
 from ..common.failure import GraderError
 from .shapes import Box, fits, letter_width, text
@@ -65,7 +65,7 @@ def row(tags: Sequence[Tag], center: complex, width: float) -> Iterator[str]:
         yield shape(tag, Box(at, max(1, pitch - 3) + 19j), str(tag.label))
 
 
-def lanes(timeline: Timeline, width: int) -> Iterator[Tuple[int, str]]:
+def lanes(timeline: Timeline, width: int) -> Iterator[tuple[int, str]]:
     """Rows for tables.py. A bar that is too short for its label has none."""
     yield 24, text(0, f"{timeline.title}, by node", "left", room=width)
     yield 22, (text(_LANES_X, f"{timeline.from_s:.1f} s", "left small")
@@ -85,7 +85,7 @@ def lanes(timeline: Timeline, width: int) -> Iterator[Tuple[int, str]]:
         yield height, "".join(parts)
 
 
-def legend(tags: Iterable[Tag], width: int) -> Iterator[Tuple[int, str]]:
+def legend(tags: Iterable[Tag], width: int) -> Iterator[tuple[int, str]]:
     x, line = 0, ""
     kinds = {(tag.meaning, tag.color) for tag in tags if tag.meaning}
     for meaning, color in sorted(kinds):

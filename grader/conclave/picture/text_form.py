@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from html import escape
-from typing import Dict, Iterator, List, Sequence, Tuple
+from typing import Iterator, Sequence
 
 from .messages import entries_text, listed
 from .view import NodeView, View, numbered_label
@@ -53,7 +53,7 @@ def _links(view: View, own: int) -> Iterator[str]:
     states = {(False, False): "open to", (True, True): "cut off from",
               (True, False): "can receive from but not send to",
               (False, True): "can send to but not receive from"}
-    peers: Dict[str, List[int]] = {}
+    peers: dict[str, list[int]] = {}
     for node in view["nodes"]:
         peer = node["id"]
         if peer != own:
@@ -94,7 +94,7 @@ def _log(node: NodeView, has_commands: bool) -> Iterator[str]:
 
 
 def _runs(node: NodeView,
-          has_commands: bool) -> List[Tuple[int, int, int, str]]:
+          has_commands: bool) -> list[tuple[int, int, int, str]]:
     """The entries after the snapshot: first index, last index, term and
     command. Neighbors of one term are joined unless they have a command."""
     last = node["log"][-1][1] if node["log"] else 0
@@ -102,7 +102,7 @@ def _runs(node: NodeView,
     commands = dict(zip(range(last, 0, -1), reversed(shown)))
     for index in commands.keys() & set(node.get("ineffective", ())):
         commands[index] += ", which changed no key"
-    runs: List[Tuple[int, int, int, str]] = []
+    runs: list[tuple[int, int, int, str]] = []
     for first, end, term in node["log"]:
         first = max(first, node["base"] + 1)
         while first <= end:
@@ -146,7 +146,7 @@ def _clients(view: View) -> Iterator[str]:
 def _messages(view: View) -> Iterator[str]:
     """The demo's routine messages have no label, and are left out."""
     unit = view.get("unit", "node")
-    links: Dict[Tuple[int, ...], Counter[str]] = {}
+    links: dict[tuple[int, ...], Counter[str]] = {}
     for message in view["messages"]:
         if message["label"]:
             facts = [*dict.fromkeys([message["kind"],

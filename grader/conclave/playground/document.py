@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import re
 import string
-from typing import Any, Dict, Sequence, Tuple
+from typing import Any, Sequence
 
 from ..picture import picture
 from ..picture.view import View
@@ -27,7 +27,7 @@ def picture_style() -> str:
             + picture.stylesheet())
 
 
-def html(data: Dict[str, Any]) -> str:
+def html(data: dict[str, Any]) -> str:
     """`data` is a `Setup` of page/api.js."""
     parts = {"STYLE": picture_style() + _part("../../reports/page/access.css")
              + _part("play.css"),
@@ -37,7 +37,7 @@ def html(data: Dict[str, Any]) -> str:
 
 
 def step(title: str, stops: Sequence[int], line: int,
-         pictures: Sequence[Tuple[str, View]]) -> Dict[str, Any]:
+         pictures: Sequence[tuple[str, View]]) -> dict[str, Any]:
     """The last picture is the step's own. The others lead to it, and refer to
     their lines by number, because they share most of them."""
     *earlier, (caption, view) = pictures

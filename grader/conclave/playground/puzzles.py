@@ -7,7 +7,7 @@ import itertools
 import json
 import pathlib
 from dataclasses import replace
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Sequence
 
 from ..picture.messages import listed
 from ..puzzles import catalog, search
@@ -31,7 +31,7 @@ def named(name: str) -> Puzzle:
     return catalog.puzzles()[syntax.choose(name, catalog.puzzles(), "puzzle")]
 
 
-def started(runner: Runner) -> List[Puzzle]:
+def started(runner: Runner) -> list[Puzzle]:
     """The puzzles of the labs that the user has started."""
     labs = {one.lab for one in catalog.puzzles().values()} & {*runner.labs}
     unstarted = {lab: runner.unstarted(lab) for lab in labs}
@@ -40,7 +40,7 @@ def started(runner: Runner) -> List[Puzzle]:
 
 
 def state(runner: Runner, scenario: Scenario, line: int,
-          outcome: Outcome) -> Optional[Dict[str, Any]]:
+          outcome: Outcome) -> dict[str, Any] | None:
     """A `Puzzle` of page/api.js, if the scenario has a goal. A file with a
     `bug` line is a puzzle whose change is that patch."""
     if not scenario.goal:
@@ -90,7 +90,7 @@ def _is_prevented(runner: Runner, scenario: Scenario) -> bool:
                                                 or unchanged.failure)
 
 
-def _parting(runner: Runner, scenario: Scenario, last: int) -> Tuple[int, str]:
+def _parting(runner: Runner, scenario: Scenario, last: int) -> tuple[int, str]:
     """The first move after which a node's state depends on the change."""
     moves = [one for one in scenario.path(last) if one.verb not in PASSIVE]
     runs = [runner.run(replace(scenario, is_unchanged=is_unchanged),
@@ -106,10 +106,10 @@ def _parting(runner: Runner, scenario: Scenario, last: int) -> Tuple[int, str]:
     return 0, ""
 
 
-def _facts(outcome: Outcome) -> List[str]:
+def _facts(outcome: Outcome) -> list[str]:
     """Clauses in a fixed order, the most telling first. Requests are left out,
     because two runs may send them at different times."""
-    def about(name: str, usual: str, **special: str) -> List[str]:
+    def about(name: str, usual: str, **special: str) -> list[str]:
         return [f"node {node} " + special.get(facts[name], usual).format(
             facts[name], **facts) if name in facts else ""
             for node, facts in outcome.facts.items()]
@@ -166,7 +166,7 @@ def recorded_harm(puzzle: Puzzle) -> str:
         "play this run")
 
 
-def generated(runner: Runner) -> Dict[pathlib.Path, str]:
+def generated(runner: Runner) -> dict[pathlib.Path, str]:
     """The recordings: each witness on the changed reference solution."""
     files = {}
     for puzzle in catalog.puzzles().values():

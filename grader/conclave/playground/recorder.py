@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Collection, Dict, List, NamedTuple, Sequence, Tuple
+from typing import Collection, NamedTuple, Sequence
 
 from ..language.cluster import Cluster
 from ..observed.record import Violation
@@ -16,7 +16,7 @@ _MAX_FILM = 40   # pictures
 _MAX_NAMED = 6   # messages in one of them
 
 # The exchanges and moves that lead to a step, each with a sentence.
-Film = List[Tuple[str, View]]
+Film = list[tuple[str, View]]
 
 
 class Outcome(NamedTuple):
@@ -26,14 +26,14 @@ class Outcome(NamedTuple):
     view: View
     film: Film
     sentence: str
-    facts: Dict[int, Dict[str, str]]
-    impossible: Dict[int, str]
-    unmet: Dict[int, str]
-    violations: List[Violation]  # those of the watched rule come first
+    facts: dict[int, dict[str, str]]
+    impossible: dict[int, str]
+    unmet: dict[int, str]
+    violations: list[Violation]  # those of the watched rule come first
     failure: str = ""  # why the run ended early, such as a crash
 
 
-def shown(scenario: Scenario, violations: List[Violation]) -> List[Violation]:
+def shown(scenario: Scenario, violations: list[Violation]) -> list[Violation]:
     """The violation to show, if any. In a puzzle, a rule other than the
     goal's would give the solution away."""
     return [one for one in violations[:1] if one.rule == scenario.watched_rule
@@ -47,7 +47,7 @@ class Recorder:
     def __init__(self, scenario: Scenario, last: int, wanted: Collection[int],
                  has_films: bool):
         self.moves = scenario.path(last)
-        self.found: Dict[int, Outcome] = {}
+        self.found: dict[int, Outcome] = {}
         self._scenario, self._last, self._wanted = scenario, last, wanted
         self._filmed = self._filmed_lines() if has_films else []
         self._film: Film = []
@@ -56,7 +56,7 @@ class Recorder:
         """Each wanted line, and those since the stop before it."""
         stops = self._scenario.stops()
         lines = [0, *(move.line for move in self.moves)]
-        filmed: List[int] = []
+        filmed: list[int] = []
         start = len(lines)
         for at, line in enumerate(lines):
             if line in self._wanted:

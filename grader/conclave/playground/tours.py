@@ -17,8 +17,7 @@ import functools
 import json
 import pathlib
 import string
-from typing import (TYPE_CHECKING, Any, Dict, Iterable, List, NamedTuple,
-                    Optional, Sequence, Tuple)
+from typing import TYPE_CHECKING, Any, Iterable, NamedTuple, Sequence
 
 from basics.atomic import replace_file
 
@@ -67,15 +66,15 @@ def recording(name: str) -> pathlib.Path:
     return _HERE / "recordings" / f"{name}.jsonl"
 
 
-def _rows(path: pathlib.Path) -> List[Any]:
+def _rows(path: pathlib.Path) -> list[Any]:
     with path.open(encoding="utf-8") as file:
         return list(map(json.loads, file))
 
 
-def recorded(title: str, steps: Iterable[Tuple[int, str, Outcome]],
+def recorded(title: str, steps: Iterable[tuple[int, str, Outcome]],
              questions: Sequence[Question] = ()) -> str:
     """The recording of some steps, each with its line and its caption."""
-    rows: List[Any] = [title]
+    rows: list[Any] = [title]
     last: Any = {}
     for line, caption, outcome in steps:
         for text, view in (*outcome.film, (caption, outcome.view)):
@@ -90,7 +89,7 @@ def recorded(title: str, steps: Iterable[Tuple[int, str, Outcome]],
 def page_of(recording: pathlib.Path, remark: str) -> str:
     from . import document  # `make learn` rarely has to write a page.
     title, *rows = _rows(recording)
-    steps: Dict[int, List[Tuple[str, View]]] = {}
+    steps: dict[int, list[tuple[str, View]]] = {}
     view: Any = {}
     questions = {}
     for line, caption, changes, *question in rows:
@@ -109,13 +108,13 @@ def page(name: str) -> str:
     return page_of(recording(name), f"To take over: make play TOUR={name}")
 
 
-def pages() -> Dict[str, str]:
+def pages() -> dict[str, str]:
     """The pages of the students' package, by path."""
     return {f"docs/tours/{name}.html": page(name) for name in TOURS}
 
 
 def tour_for(root: pathlib.Path,
-             task: str) -> Optional[Tuple[str, pathlib.Path]]:
+             task: str) -> tuple[str, pathlib.Path] | None:
     """The title and the page of the tour for a task, such as "election/3b"."""
     name = {f"{tour.lab}/{number}": name for name, tour in TOURS.items()
             for number in tour.tasks}.get(task.rstrip(string.ascii_lowercase))
@@ -129,7 +128,7 @@ def tour_for(root: pathlib.Path,
     return _rows(recording(name))[0], path
 
 
-def generated(runner: Runner, *names: str) -> Dict[pathlib.Path, str]:
+def generated(runner: Runner, *names: str) -> dict[pathlib.Path, str]:
     """The recordings and the figures of some tours, or of all."""
     from ..scenarios.syntax import parse  # `make learn` needs no parser.
     from . import document

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import (TYPE_CHECKING, Collection, Dict, List, Optional, Sequence,
-                    Tuple)
+from typing import TYPE_CHECKING, Collection, Sequence
 
 from ..picture.messages import ROUTINE, Message
 from ..picture.view import MessageView, NodeView, View
@@ -15,8 +14,8 @@ if TYPE_CHECKING:
 _CLIENTS = 5  # the latest requests that are shown
 
 
-def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
-              cited: Collection[int]) -> List[MessageView]:
+def _messages(player: Player, named: Sequence[tuple[Message, str]] | None,
+              cited: Collection[int]) -> list[MessageView]:
     net = player.net
     marks = {(one.frame.n, fate): "named" for one, fate in named or ()}
     fates = {one.frame.n: fate for one, fate in net.past}
@@ -45,7 +44,7 @@ def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
     return messages
 
 
-def _lines(player: Player, node: int, columns: Dict[str, str]) -> List[str]:
+def _lines(player: Player, node: int, columns: dict[str, str]) -> list[str]:
     state = player.states[node]
     if player.coordinates(node):
         return ["coordinator", f"group {player.c.spec.members[node].group}"]
@@ -61,7 +60,7 @@ def _lines(player: Player, node: int, columns: Dict[str, str]) -> List[str]:
 
 
 async def view_of(player: Player,
-                  named: Optional[Sequence[Tuple[Message, str]]],
+                  named: Sequence[tuple[Message, str]] | None,
                   cited: Collection[int] = ()) -> View:
     """`named` has the messages of a caption, which dim all others. `cited`
     has the frame numbers in an alert."""

@@ -15,7 +15,7 @@ import os
 import signal
 import subprocess
 import time
-from typing import Iterator, List, Optional
+from typing import Iterator
 
 from . import process, reaper
 from .sandbox import Sandbox
@@ -26,7 +26,7 @@ _POLL_S = 0.001
 
 def kill(child: subprocess.Popen[bytes], sandbox: Sandbox) -> None:
     """Kills a program started with sandbox.wrap(), and waits for it."""
-    inits: List[int] = []
+    inits: list[int] = []
     if sandbox.is_monitored and child.poll() is None:
         reaper.adopt_orphans()
         # The monitor would exit with the program, and its exit kills init.
@@ -56,7 +56,7 @@ def _empty_namespace(init: int) -> None:
 
 
 @contextlib.contextmanager
-def counted(sandbox: Sandbox) -> Iterator[Optional[int]]:
+def counted(sandbox: Sandbox) -> Iterator[int | None]:
     """For a program that runs to its end inside the block. Yields the
     descriptor to pass on as info_fd, if the sandbox needs one."""
     if not sandbox.is_monitored:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Optional
 
 from basics.sources import text_or_empty
 
@@ -46,7 +45,7 @@ def namespaces(said: str) -> str:
             "grade as root, or on another machine")
 
 
-def closed_to_others(path: pathlib.Path) -> Optional[pathlib.Path]:
+def closed_to_others(path: pathlib.Path) -> pathlib.Path | None:
     """The topmost folder on the way to a file that others cannot enter."""
     for folder in reversed(path.resolve().parents):
         if not folder.stat().st_mode & 0o001:

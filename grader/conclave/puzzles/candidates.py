@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from typing import Dict, List, Mapping, Tuple
+from typing import Mapping
 
 from ..common import c_source
 from . import mutants
@@ -29,7 +29,7 @@ class Code:
         self._starter = starter
         self._mutants = [one for name, text in self.files.items()
                          for one in mutants.of_file(name, text)]
-        self._functions: Dict[str, str] = {}
+        self._functions: dict[str, str] = {}
         for text in self.files.values():
             for name, one in c_source.functions_in(text).items():
                 self._functions[name] = self._functions.get(name, "") \
@@ -38,10 +38,10 @@ class Code:
     def is_starter(self, mutant: Mutant) -> bool:
         return mutants.squeezed(mutant.old) in self._starter
 
-    def _lines(self, mutant: Mutant, first: int, last: int) -> List[str]:
+    def _lines(self, mutant: Mutant, first: int, last: int) -> list[str]:
         return self.files[mutant.file].split("\n")[first - 1:last]
 
-    def diff(self, mutant: Mutant) -> List[str]:
+    def diff(self, mutant: Mutant) -> list[str]:
         """The statement around a change. A line starts with a sign."""
         first, last = mutant.statement
         new = mutant.new if mutant.new.strip("; \t") \
@@ -66,7 +66,7 @@ class Code:
         return text + "".join(self._functions.get(name, "")
                               for name in _CALL.findall(text))
 
-    def _distances(self, pattern: str) -> Dict[str, int]:
+    def _distances(self, pattern: str) -> dict[str, int]:
         """How many calls lead to each function from one that matches; up to
         four calls count as two."""
         found = {name: 0 for name, body in self._functions.items()
@@ -77,10 +77,10 @@ class Code:
                     found.setdefault(called, distance)
         return found
 
-    def candidates(self, puzzle: Puzzle) -> List[Mutant]:
+    def candidates(self, puzzle: Puzzle) -> list[Mutant]:
         """The changes that can be about a puzzle's rule, best first."""
         distances = self._distances(puzzle.near)
-        ranks: Dict[Mutant, Tuple[int, int]] = {}
+        ranks: dict[Mutant, tuple[int, int]] = {}
         for one in self._mutants:
             texts = (one.removed, self._expanded(one),
                      "".join(self._lines(one, *one.statement)))
@@ -91,7 +91,7 @@ class Code:
                     2 * fit + (2 if self.is_starter(one) else 0)
                     + distances.get(one.function, _FAR),
                     _OPERATORS.index(one.operator))
-        distinct: Dict[Tuple[str, int, str], Mutant] = {}
+        distinct: dict[tuple[str, int, str], Mutant] = {}
         for one in sorted(ranks, key=ranks.__getitem__):
             distinct.setdefault((one.file, one.line, one.new), one)
         return list(distinct.values())

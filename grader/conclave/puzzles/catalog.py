@@ -25,7 +25,6 @@ from __future__ import annotations
 import functools
 import pathlib
 import re
-from typing import Dict, List
 
 from basics.sources import glob
 
@@ -79,7 +78,7 @@ class Puzzle:
             self._without("expect|hint|goal")
 
     @property
-    def hints(self) -> List[str]:
+    def hints(self) -> list[str]:
         return re.findall(r"(?m)^hint (.*)", self.story)
 
     @property
@@ -98,7 +97,7 @@ class Puzzle:
         return own_tests.directory(root, folder) / f"{self.test_name}.scenario"
 
 
-def load(directory: pathlib.Path) -> List[Puzzle]:
+def load(directory: pathlib.Path) -> list[Puzzle]:
     return [Puzzle(path) for path in glob(directory, "*.scenario")]
 
 
@@ -110,7 +109,7 @@ _ORDER = """double-vote half-the-votes forgotten-vote stubborn-leader late-vote
 
 
 @functools.lru_cache(maxsize=None)
-def puzzles() -> Dict[str, Puzzle]:
+def puzzles() -> dict[str, Puzzle]:
     """The public puzzles, by name."""
     return {name: Puzzle(SCRIPTS / f"{name}.scenario") for name in _ORDER}
 

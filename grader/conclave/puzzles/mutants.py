@@ -10,7 +10,7 @@ from __future__ import annotations
 import bisect
 import re
 from dataclasses import dataclass
-from typing import Iterable, Iterator, List, Tuple
+from typing import Iterable, Iterator
 
 from ..common import c_source
 
@@ -28,7 +28,7 @@ _HALF = re.compile(r"[/*] *2\b|\b2 *\*")
 _COMPARISONS = {"==", "!=", "<", ">", "<=", ">="}
 _MAX_LINES = 4  # of one change
 
-Edit = Tuple[str, int, int, str]  # operator, first and last token, new text
+Edit = tuple[str, int, int, str]  # operator, first and last token, new text
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,7 @@ class Mutant:
     first: int  # the lines of the function
     last: int
     removed: str
-    statement: Tuple[int, int]  # the lines of the statement around it
+    statement: tuple[int, int]  # the lines of the statement around it
 
     @property
     def end(self) -> int:
@@ -79,7 +79,7 @@ def starter_code(sources: Iterable[bytes]) -> str:
                    for source in sources)
 
 
-def of_file(name: str, text: str) -> List[Mutant]:
+def of_file(name: str, text: str) -> list[Mutant]:
     """All changes to a text without comments. Two may have the same result."""
     return [one for one in _File(name, text).mutants()
             if not _NOISE.search(one.old)]
@@ -127,7 +127,7 @@ class _File(c_source.Tokens):
                         self._line(self.mate[body]), self._text(first, last),
                         self._statement(first, last, body))
 
-    def _statement(self, first: int, last: int, body: int) -> Tuple[int, int]:
+    def _statement(self, first: int, last: int, body: int) -> tuple[int, int]:
         while self.tokens[first - 1] not in (";", "{", "}"):
             first -= 1
         while last < self.mate[body] and self.tokens[last] != ";":

@@ -8,7 +8,7 @@ import os
 import pathlib
 import shutil
 import tempfile
-from typing import Iterator, Optional
+from typing import Iterator
 
 from basics.sources import glob
 
@@ -48,7 +48,7 @@ def relinker(builder: Builder, lab: Lab, changed: Lab) -> Iterator[Build]:
         folder, node = top / changed.folder, f"{lab.binary}.so"
         objects = shutil.copytree(folder, top / "unchanged")
 
-        def build(name: str, text: str) -> Optional[pathlib.Path]:
+        def build(name: str, text: str) -> pathlib.Path | None:
             shutil.rmtree(top / "out", ignore_errors=True)
             shutil.rmtree(folder)
             folder.mkdir()

@@ -11,7 +11,7 @@ import contextlib
 import pathlib
 import resource
 from dataclasses import dataclass, field, replace
-from typing import Any, Callable, List, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Mapping, NamedTuple, Sequence
 
 from ..common.failure import GraderError
 from ..engine.trial import Trial, run_sim
@@ -27,7 +27,7 @@ _MAX_CALLS = 12    # of one `replicate`; broken code would use all that it gets
 _RUN_CPU_S = 1     # A witness needs a few milliseconds.
 
 # Takes a file's name and new text. It returns the node, if that compiles.
-Build = Callable[[str, str], Optional[pathlib.Path]]
+Build = Callable[[str, str], pathlib.Path | None]
 
 
 class Unavailable(GraderError):
@@ -37,7 +37,7 @@ class Unavailable(GraderError):
 class Found(NamedTuple):
     mutant: Mutant
     binary: pathlib.Path  # valid until the next build
-    events: List[str]     # what each move of the witness did
+    events: list[str]     # what each move of the witness did
 
 
 @dataclass
@@ -45,7 +45,7 @@ class _Run:
     has_opened: bool = False  # The opening was possible, and did no harm.
     is_harmed: bool = False
     has_failed: bool = False  # A node crashed, or an `expect` did not hold.
-    events: List[str] = field(default_factory=list)
+    events: list[str] = field(default_factory=list)
 
     @property
     def solves(self) -> bool:
@@ -110,7 +110,7 @@ def _check_unchanged(puzzle: Puzzle, trial: Trial) -> None:
 
 
 def _attempt(puzzle: Puzzle, trial: Trial, mutant: Mutant, text: str,
-             build: Build) -> Optional[Found]:
+             build: Build) -> Found | None:
     binary = build(mutant.file, mutant.apply(text))
     if binary is None or not _play(trial, binary, puzzle.story).solves or any(
             _play(trial, binary, Puzzle(other).story).solves

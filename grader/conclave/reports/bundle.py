@@ -19,7 +19,7 @@ from __future__ import annotations
 import functools
 import pathlib
 import re
-from typing import Dict, List, NamedTuple, Tuple
+from typing import NamedTuple
 
 _IMPORT = re.compile(
     r'^import\s+(?:\{([^}]*)\}|\*\s+as\s+(\w+))\s+from\s+"(\.[^"]+)";', re.M)
@@ -32,14 +32,14 @@ _UNSUPPORTED = re.compile(r"^(?:import|export)\b.*|</script", re.M)
 
 class _Module(NamedTuple):
     variable: str
-    exports: List[str]
+    exports: list[str]
     code: str
 
 
 @functools.lru_cache(maxsize=None)
 def bundle(entry: pathlib.Path) -> str:
     """Returns the text of a <script>. Raises ValueError for other forms."""
-    modules: Dict[pathlib.Path, _Module] = {}
+    modules: dict[pathlib.Path, _Module] = {}
     main = _load(entry.resolve(), modules, ())
     return ('"use strict";\n{\n' + "".join(
         f"const {one.variable} = (() => {{\n{one.code}"
@@ -48,12 +48,12 @@ def bundle(entry: pathlib.Path) -> str:
         + f"Object.assign(globalThis, {main.variable});\n}}\n")
 
 
-def _names(text: str) -> List[str]:
+def _names(text: str) -> list[str]:
     return [one.strip() for one in text.split(",") if one.strip()]
 
 
-def _load(path: pathlib.Path, modules: Dict[pathlib.Path, _Module],
-          importers: Tuple[pathlib.Path, ...]) -> _Module:
+def _load(path: pathlib.Path, modules: dict[pathlib.Path, _Module],
+          importers: tuple[pathlib.Path, ...]) -> _Module:
     """Adds a module to `modules`, after those that it imports."""
     if path in importers:
         raise ValueError("import cycle: "

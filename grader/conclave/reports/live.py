@@ -7,7 +7,7 @@ line for every test.
 from __future__ import annotations
 
 import sys
-from typing import List, Optional, Sequence, Set, TextIO, Tuple
+from typing import Sequence, TextIO
 
 from ..common.plural import plural
 from ..course.results import ON_REFERENCE, OWN, Grade, LabResult, TestResult
@@ -23,18 +23,18 @@ _BAR_WIDTH = 20
 
 class LiveReport(Terminal, Events):
     def __init__(self, stream: TextIO = sys.stdout,
-                 size: Optional[Tuple[int, int]] = None):
+                 size: tuple[int, int] | None = None):
         super().__init__(stream, size)
         self.verbose = not self.is_live  # a line for each passing test
         # The failures of these labs wait for the end of the grade, which may
         # leave those of later steps out.
-        self.unfinished_labs: Set[str] = set()
-        self._held: List[TestResult] = []
+        self.unfinished_labs: set[str] = set()
+        self._held: list[TestResult] = []
         self._width = 0  # of the column with the tests' names
         self._failed = 0
-        self._uncompiled: Set[Tuple[str, str]] = set()  # (test, stack)
-        self._own: Set[str] = set()  # tests on the student's earlier labs
-        self._with_figures: Set[str] = set()  # tests that have printed theirs
+        self._uncompiled: set[tuple[str, str]] = set()  # (test, stack)
+        self._own: set[str] = set()  # tests on the student's earlier labs
+        self._with_figures: set[str] = set()  # tests that have printed theirs
 
     def tests_began(self, start: Start) -> None:
         slash = "" if start.submission.is_absolute() else "/"

@@ -6,7 +6,7 @@ import json
 import math
 import pathlib
 from html import escape
-from typing import Iterator, List, Sequence, Tuple
+from typing import Iterator, Sequence
 
 from ..course.results import OWN, TestResult, replace_file
 from ..observed.measurement import PERCENTS, Measurement
@@ -24,7 +24,7 @@ _REFERENCE_STYLE = 'stroke="#e5a50a" stroke-width="6" stroke-opacity="0.6"'
 _DASHES = "none", "9 4"
 _FILLS = _INK, "white"
 
-Point = Tuple[float, float]
+Point = tuple[float, float]
 
 
 def write(directory: pathlib.Path, result: TestResult,
@@ -91,7 +91,7 @@ def svg(title: str, measurement: Measurement) -> str:
         *parts, "</svg>\n"])
 
 
-def _ticks(measurement: Measurement) -> List[float]:
+def _ticks(measurement: Measurement) -> list[float]:
     """Round numbers from 0 to beyond the largest time."""
     # A mark needs room for its label.
     times = [1.3 * ms for ms in measurement.marks.values()]

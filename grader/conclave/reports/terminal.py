@@ -7,7 +7,7 @@ import os
 import shutil
 import sys
 import textwrap
-from typing import Iterable, List, Optional, TextIO, Tuple
+from typing import Iterable, TextIO
 
 from .explanation import Fields, printable
 
@@ -17,7 +17,7 @@ _SCREEN = (100, 40)  # columns and rows that are assumed for a pipe
 
 class Terminal:
     def __init__(self, stream: TextIO = sys.stdout,
-                 size: Optional[Tuple[int, int]] = None):
+                 size: tuple[int, int] | None = None):
         """`size` is the columns and rows to fit, instead of the terminal's."""
         self._stream = stream
         self.is_live = stream.isatty() and os.environ.get("TERM") != "dumb"
@@ -60,7 +60,7 @@ class Terminal:
     def paint(self, text: str, color: str) -> str:
         return f"\x1b[{color}m{text}\x1b[0m" if self._has_color else text
 
-    def labelled(self, fields: Fields) -> List[str]:
+    def labelled(self, fields: Fields) -> list[str]:
         """The rows of these fields. Each field's first row has its label."""
         rows = []
         for label, lines in fields.items():

@@ -10,7 +10,7 @@ import pathlib
 import re
 import shlex
 from dataclasses import replace
-from typing import Awaitable, Callable, List, Optional, Sequence
+from typing import Awaitable, Callable, Sequence
 
 from ..common.failure import Failure
 from ..course import raft_rules
@@ -25,7 +25,7 @@ from .syntax import BadScenario
 
 
 def spec_of(scenario: Scenario, name: str, moves: Sequence[Move],
-            function: Callable[[Cluster], Awaitable[Optional[str]]]) -> Test:
+            function: Callable[[Cluster], Awaitable[str | None]]) -> Test:
     """A test on the scenario's cluster, whose nodes are not started yet."""
     demo, ids = scenario.profile.demo, scenario.ids
     groups = scenario.groups or [[node] for node in ids if demo.group_size]
@@ -44,7 +44,7 @@ def spec_of(scenario: Scenario, name: str, moves: Sequence[Move],
         rule="the scenario's `expect` lines hold", doc="Runs a scenario.")
 
 
-def violations(player: Player) -> List[Violation]:
+def violations(player: Player) -> list[Violation]:
     """Of those rules of Raft that hold in the scenario's lab."""
     lab = player.scenario.profile.lab
     replaced = raft_rules._with_split_rules(lab.replaces)
@@ -73,7 +73,7 @@ def test_of(scenario: Scenario, name: str, moves: Sequence[Move]) -> Test:
     return spec_of(scenario, name, moves, run)
 
 
-def load(path: pathlib.Path, lab: Lab) -> List[Test]:
+def load(path: pathlib.Path, lab: Lab) -> list[Test]:
     """One test for each ending. Raises BadScenario."""
     file = short_path(path)
     scenario = syntax.parse(syntax.read(path), lab.name, file)

@@ -7,7 +7,7 @@ import itertools
 import re
 import shlex
 from dataclasses import dataclass
-from typing import Any, Callable, Coroutine, List, Sequence, Tuple
+from typing import Any, Callable, Coroutine, Sequence
 
 from ..common.failure import Failure
 from ..common.patience import SIM_TEST_LIMIT_S
@@ -75,9 +75,9 @@ class Clients:
         self._c = c
         self._profile = profile
         self._events = itertools.count(1)
-        self._tasks: List[asyncio.Task[None]] = []
-        self.requests: List[Request] = []
-        self.acked: List[Tuple[int, str]] = []  # node and value
+        self._tasks: list[asyncio.Task[None]] = []
+        self.requests: list[Request] = []
+        self.acked: list[tuple[int, str]] = []  # node and value
 
     def _send(self, request: Request,
               call: Callable[..., Coroutine[Any, Any, Any]],

@@ -6,8 +6,7 @@ from __future__ import annotations
 import itertools
 import re
 from dataclasses import replace
-from typing import (Any, Awaitable, Callable, Dict, List, Sequence, Set,
-                    Tuple)
+from typing import Any, Awaitable, Callable, Sequence
 
 from ..common.table import Table
 from ..language.kv_history import kind_of
@@ -26,7 +25,7 @@ _TIMESTAMP = ("A timestamp is (counter, writer). The higher counter is newer. "
 Ask = Callable[..., Awaitable[Any]]
 
 
-async def extend(panels: List[Table], profile: Profile,
+async def extend(panels: list[Table], profile: Profile,
                  requests: Sequence[Request], nodes: Sequence[int],
                  ask: Ask) -> None:
     """Adds to the demo's tables, according to these running nodes."""
@@ -64,7 +63,7 @@ async def _balances(requests: Sequence[Request], nodes: Sequence[int],
          else one.words[1:2] if "SET" in one.words[:1] else ()))
     rows = []
     for key in sorted(list(keys)[:_MAX_ACCOUNTS]):
-        holders: Dict[str, List[str]] = {}
+        holders: dict[str, list[str]] = {}
         for node in nodes:
             value = await ask(node, "TXN", "STORED", key)
             if isinstance(value, bytes):
@@ -77,7 +76,7 @@ async def _balances(requests: Sequence[Request], nodes: Sequence[int],
 
 async def _sessions(requests: Sequence[Request], nodes: Sequence[int],
                     ask: Ask) -> Table:
-    sequences: Dict[int, Set[int]] = {}  # that the clients have used
+    sequences: dict[int, set[int]] = {}  # that the clients have used
     for one in requests:
         numbers = re.match(r"REQ (\d{1,18}) (\d{1,18}) ", " ".join(one.words),
                            re.A)
@@ -88,7 +87,7 @@ async def _sessions(requests: Sequence[Request], nodes: Sequence[int],
     rows = []
     for node, session in itertools.product(
             nodes, list(sequences)[-_MAX_SESSIONS:]):
-        cells: List[str] = []
+        cells: list[str] = []
         for sequence in sorted(sequences[session] or {1}, reverse=True):
             reply = await ask(node, "REQINFO", str(session), str(sequence))
             verdict, *stored = reply if isinstance(reply, list) else [None]
@@ -114,7 +113,7 @@ async def _writers(requests: Sequence[Request], nodes: Sequence[int],
     writers = list(dict.fromkeys(writer for writer, _ in amounts))
     if not 0 < len(writers) <= _MAX_WRITERS or len(amounts) > _MAX_INCREMENTS:
         return Table([], [])
-    splits: Set[Tuple[int, ...]] = {(0,) * len(writers)}
+    splits: set[tuple[int, ...]] = {(0,) * len(writers)}
     for writer, amount in amounts:
         splits |= {tuple(part + (amount if one == writer else 0)
                          for part, one in zip(split, writers))

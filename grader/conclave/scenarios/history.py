@@ -7,7 +7,7 @@ has no keys, and its reads promise only that the node still leads.
 from __future__ import annotations
 
 import re
-from typing import Dict, List, Sequence, Tuple
+from typing import Sequence
 
 from ..language.kv_history import NOT_DONE, History, Operation, kind_of
 from ..observed.record import Violation
@@ -18,11 +18,11 @@ RULE = "linearizability"
 _WORDS = {"GET": 2, "SET": 3, "DEL": 2, "INCRBY": 3, "APPEND": 3}
 
 # A command and its attempts. Only a request in a session has more than one.
-_Call = Tuple[Tuple[str, ...], List[Request]]
+_Call = tuple[tuple[str, ...], list[Request]]
 
 
-def _calls(requests: Sequence[Request], reads: Sequence[str]) -> List[_Call]:
-    calls: Dict[object, _Call] = {}
+def _calls(requests: Sequence[Request], reads: Sequence[str]) -> list[_Call]:
+    calls: dict[object, _Call] = {}
     unchecked = set()
     for request in requests:
         words = tuple(request.words)
@@ -50,13 +50,13 @@ def _has_model(words: Sequence[str]) -> bool:
         words[0] != "INCRBY" or bool(re.fullmatch(r"-?[0-9]{1,15}", words[2])))
 
 
-def _answered(requests: Sequence[Request]) -> List[Request]:
+def _answered(requests: Sequence[Request]) -> list[Request]:
     return sorted((one for one in requests
                    if one.answered_at and not kind_of(one.value)),
                   key=lambda one: one.answered_at)
 
 
-def _stale_reads(requests: Sequence[Request]) -> List[Violation]:
+def _stale_reads(requests: Sequence[Request]) -> list[Violation]:
     """A ledger's reads at a leader that was deposed before they began."""
     answered = _answered(requests)
     return [Violation(
@@ -71,7 +71,7 @@ def _stale_reads(requests: Sequence[Request]) -> List[Violation]:
         and write.first_term > read.last_term > 0][:1]
 
 
-def violations(player: Player) -> List[Violation]:
+def violations(player: Player) -> list[Violation]:
     """The first reply that no order of the commands explains, if any."""
     profile = player.scenario.profile
     if profile.has_ledger:

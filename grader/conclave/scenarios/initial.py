@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import struct
-from typing import Sequence, Tuple
+from typing import Sequence
 
 from ..observed.raft_state import NO_VOTE
 from .scenario import Scenario
@@ -22,7 +22,7 @@ def store_image(term: int, vote: int, log: Sequence[int]) -> bytes:
     return struct.pack("<Q", checksum) + head + entries
 
 
-def _end_before(log: Sequence[int], term: int) -> Tuple[int, int]:
+def _end_before(log: Sequence[int], term: int) -> tuple[int, int]:
     """The last term and index among the entries of earlier terms."""
     older = [one for one in log if one < term]
     return max(older, default=0), len(older)
@@ -34,7 +34,7 @@ def _flaw(scenario: Scenario) -> str:
               for node, log in logs.items()}
 
     def may_have_voted(node: int, leader: int, term: int,
-                       leader_end: Tuple[int, int]) -> bool:
+                       leader_end: tuple[int, int]) -> bool:
         current, vote = states[node]
         return current > term or (
             current == term and _end_before(logs[node], term) <= leader_end

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import copy
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
+from typing import Any, Iterable, Sequence
 
 from ..common.failure import Failure
 from ..common.patience import SIM_TEST_LIMIT_S
@@ -37,7 +37,7 @@ class Inspector:
         self._net = net
         self._clients = clients
         self._profile = profile
-        self._logs: Dict[int, Tuple[object, List[str]]] = {}
+        self._logs: dict[int, tuple[object, list[str]]] = {}
 
     async def _ask(self, node: int, *words: str) -> Any:
         """None if the node does not answer at once."""
@@ -51,7 +51,7 @@ class Inspector:
             await let_tasks_run()
         return None if task.cancel() else task.result()
 
-    async def read_log(self, node: int) -> List[str]:
+    async def read_log(self, node: int) -> list[str]:
         """The commands of a node's last entries."""
         log = self._net.states[node].log
         if self._profile.has_log and self._logs.get(node, ([],))[0] != log:
@@ -69,7 +69,7 @@ class Inspector:
             return written_value(data)
         return ", ".join(one.text for one in self._profile.demo.effects(data))
 
-    async def status(self, node: int) -> Dict[str, str]:
+    async def status(self, node: int) -> dict[str, str]:
         """A node's role, and the values of the lab's columns."""
         reply = not self._profile.has_raft and await self._ask(node, "STATUS")
         if not isinstance(reply, list):
@@ -110,12 +110,12 @@ class Inspector:
                              self._clients.requests, running, self._ask)
         return overview
 
-    async def facts(self, node: int) -> Dict[str, str]:
+    async def facts(self, node: int) -> dict[str, str]:
         """What `expect` can compare."""
         state = self._net.states[node]
         acked = [value for asked, value in self._clients.acked
                  if asked == node]
-        facts: Dict[str, object] = {
+        facts: dict[str, object] = {
             **await self.status(node), "acked": ",".join(acked) or "none",
             "sent": next((one.label for one in reversed(self._net.held)
                           if one.frame.frm == node), "none"),
@@ -133,7 +133,7 @@ class Inspector:
                 log=",".join(terms) or "none", last=last_index(state))
         return {name: compact(str(value)) for name, value in facts.items()}
 
-    async def _wrong(self, node: int, wanted: Dict[str, str]) -> List[str]:
+    async def _wrong(self, node: int, wanted: dict[str, str]) -> list[str]:
         await self._clients.collect()
         facts = await self.facts(node)
         if "shows" in wanted:
@@ -146,7 +146,7 @@ class Inspector:
                 if facts.get(name) != wanted[name]]
 
     async def expect(self, move: Move, nodes: Sequence[int],
-                     wanted: Dict[str, str]) -> Optional[Failure]:
+                     wanted: dict[str, str]) -> Failure | None:
         for node in nodes:
             is_patient = self._net.states[node].role in ("leader", "up")
             for ms in _LONG_WAITS_MS if is_patient else _WAITS_MS:

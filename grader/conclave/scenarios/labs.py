@@ -7,7 +7,7 @@ import functools
 import pathlib
 import sys
 from dataclasses import replace
-from typing import Dict, List, Sequence
+from typing import Sequence
 
 from basics import lab_names, strays
 
@@ -44,7 +44,7 @@ class Profile:
         methods = [*(_RAFT if self.has_raft else ()), *(
             one for stage in stages[1:] or stages for one in stage.messages)]
         # The types of a method's request and reply.
-        self.kinds: Dict[int, Sequence[str]] = {
+        self.kinds: dict[int, Sequence[str]] = {
             one: kinds_of(one.name) for one in methods}
         allowed = {
             "timeout elect heartbeat": self.has_raft,
@@ -64,14 +64,14 @@ class Profile:
 
 
 @functools.lru_cache(maxsize=None)
-def _folders() -> Dict[str, str]:
+def _folders() -> dict[str, str]:
     folders = sorted((path.parent.name for path
                       in strays.glob(_LABS, "*/lab.mk")),
                      key=lambda name: (name.find("-"), name))
     return {lab_names.name_of(folder): folder for folder in folders}
 
 
-def names() -> List[str]:
+def names() -> list[str]:
     """The labs that have a node, in the order of the course."""
     return list(_folders())
 

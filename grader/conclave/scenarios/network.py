@@ -4,7 +4,7 @@ clocks and states, and the messages that wait for a move."""
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Callable, Dict, List, Optional, Tuple
+from typing import Callable
 
 from ..observed.frames import Frame
 from ..observed.named_messages import name_of
@@ -21,22 +21,22 @@ ALL_CLOCKS, NO_CLOCK = -1, 0
 class Network:
     def __init__(self, world: SimWorld, profile: Profile):
         self.world = world
-        self.sent: Dict[int, Message] = {}  # by frame number
-        self.held: List[Message] = []       # oldest first
-        self.past: List[Tuple[Message, str]] = []  # DELIVERED or LOST
+        self.sent: dict[int, Message] = {}  # by frame number
+        self.held: list[Message] = []       # oldest first
+        self.past: list[tuple[Message, str]] = []  # DELIVERED or LOST
         self.progress = Progress()
         # Replies that acknowledged an entry which had been replaced already.
-        self.false_replies: List[Frame] = []
-        self.clocks_us: Dict[int, int] = {}  # of the running nodes
-        self.held_syncs: Dict[int, int] = {}
+        self.false_replies: list[Frame] = []
+        self.clocks_us: dict[int, int] = {}  # of the running nodes
+        self.held_syncs: dict[int, int] = {}
         # A node that is down keeps its last state, with the role "down".
         self.states = {node: RaftState("down") for node in world.ids}
-        self.history: List[Tuple[int, RaftState]] = []  # each reported state
-        self._reports: Dict[int, str] = {}
+        self.history: list[tuple[int, RaftState]] = []  # each reported state
+        self._reports: dict[int, str] = {}
         self._profile = profile
-        self._requests: Dict[Tuple[int, int], Message] = {}  # by call
-        self._replies: Dict[Tuple[int, int], Message] = {}
-        self._pending: Dict[int, int] = {}  # deliveries so far, by frame
+        self._requests: dict[tuple[int, int], Message] = {}  # by call
+        self._replies: dict[tuple[int, int], Message] = {}
+        self._pending: dict[int, int] = {}  # deliveries so far, by frame
         self._frames_seen = 0
 
     def command(self, verb: str, *numbers: int) -> None:
@@ -70,7 +70,7 @@ class Network:
             if term != term_at(sender, index):
                 self.false_replies.append(reply.frame)
 
-    def _read_fates(self, held: List[int], ran_until_us: int) -> None:
+    def _read_fates(self, held: list[int], ran_until_us: int) -> None:
         for number, count in list(self._pending.items()):
             message = self.sent[number]
             arrivals_us = message.frame.delivered_us
@@ -87,13 +87,13 @@ class Network:
                 if not arrivals_us:
                     self.past.append((message, LOST))
 
-    def timers_ms(self, limit_ms: int) -> Dict[int, int]:
+    def timers_ms(self, limit_ms: int) -> dict[int, int]:
         """How long each node's clock would run until it asks for votes."""
         words = self.world.order("manual", "timers", 1000 * limit_ms)
         return {int(node): round(int(left_us) / 1000)
                 for node, left_us in zip(words[::2], words[1::2])}
 
-    def _read_nodes(self, lines: List[str]) -> None:
+    def _read_nodes(self, lines: list[str]) -> None:
         self.clocks_us, self.held_syncs, reports = {}, {}, {}
         for line in lines:
             word, clock_us, syncs, report = (line + " ").split(" ", 3)
@@ -137,17 +137,17 @@ class Network:
         caller = message.link[not message.is_request]
         return self.clocks_us.get(caller, 0) - ago_us >= message.deadline_us
 
-    def matching(self, pattern: Pattern) -> List[Message]:
+    def matching(self, pattern: Pattern) -> list[Message]:
         return [one for one in self.held if pattern.matches(one)
                 and (not pattern.is_late or self.is_late(one))]
 
-    def find(self, link: Tuple[int, int],
-             pattern: Pattern) -> Optional[Message]:
+    def find(self, link: tuple[int, int],
+             pattern: Pattern) -> Message | None:
         found = [one for one in self.matching(pattern)
                  if one.link == link and self.is_late(one) == pattern.is_late]
         return found[pattern.skip] if pattern.skip < len(found) else None
 
-    def reply_to(self, request: Message) -> Optional[Message]:
+    def reply_to(self, request: Message) -> Message | None:
         return next((one for one in reversed(self.held)
                      if not one.is_request and one.call == request.call), None)
 
@@ -179,6 +179,6 @@ def last_index(state: RaftState) -> int:
     return state.log[-1].last if state.log else state.base
 
 
-def term_at(state: RaftState, index: int) -> Optional[int]:
+def term_at(state: RaftState, index: int) -> int | None:
     return next((run.term for run in state.log
                  if run.first <= index <= run.last), None)

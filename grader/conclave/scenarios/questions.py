@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from typing import List, Optional, Sequence, TypedDict
+from typing import Sequence, TypedDict
 
 MAX_ANSWERS = 4
 KEY = re.compile(r"\s+answer\s*=\s*([^\s#]*)", re.I)  # in an `expect` line
@@ -36,10 +36,10 @@ class Question:
 
     line: int
     text: str
-    answers: List[str] = field(default_factory=list)
-    answer_lines: List[int] = field(default_factory=list)
+    answers: list[str] = field(default_factory=list)
+    answer_lines: list[int] = field(default_factory=list)
     key: int = 0
-    key_lines: List[int] = field(default_factory=list)
+    key_lines: list[int] = field(default_factory=list)
     outcome_line: int = 0
 
     def add_answer(self, line: int, text: str, last_move: int) -> None:
@@ -73,7 +73,7 @@ class Question:
 
 
 def view_at(questions: Sequence[Question],
-            line: int) -> Optional[QuestionView]:
+            line: int) -> QuestionView | None:
     return next((QuestionView(
         text=one.text, answers=one.answers, is_asked=line == one.line,
         key=one.key if line == one.outcome_line else 0)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from typing import Dict, Iterator, List, Tuple
+from typing import Iterator
 
 from ..common.failure import Failure
 from ..observed.raft_state import RaftState
@@ -13,9 +13,9 @@ from .network import last_index, term_at
 from .player import Player
 
 
-def _leaders(player: Player) -> Dict[Tuple[int, int], RaftState]:
+def _leaders(player: Player) -> dict[tuple[int, int], RaftState]:
     """Each leader's first state, by node and term, the earliest first."""
-    leaders: Dict[Tuple[int, int], RaftState] = {}
+    leaders: dict[tuple[int, int], RaftState] = {}
     for node, state in player.net.history:
         if state.role == "leader":
             leaders.setdefault((node, state.term or 0), state)
@@ -23,10 +23,10 @@ def _leaders(player: Player) -> Dict[Tuple[int, int], RaftState]:
 
 
 def _entries(player: Player,
-             until: str) -> Dict[Tuple[int, int], Tuple[int, int]]:
+             until: str) -> dict[tuple[int, int], tuple[int, int]]:
     """The index and term of each entry that a node's `commit` or `applied` has
     covered, with the first such node and its term at that time."""
-    entries: Dict[Tuple[int, int], Tuple[int, int]] = {}
+    entries: dict[tuple[int, int], tuple[int, int]] = {}
     for node, state in player.net.history:
         end = getattr(state, until) or 0
         for first, last, term in state.log:
@@ -37,7 +37,7 @@ def _entries(player: Player,
 
 def _two_leaders(player: Player) -> Iterator[Violation]:
     members = player.c.spec.members
-    first: Dict[Tuple[int, int], int] = {}
+    first: dict[tuple[int, int], int] = {}
     for node, term in _leaders(player):
         other = first.setdefault((members[node].group, term), node)
         if other != node:
@@ -61,7 +61,7 @@ def _lost_entries(player: Player) -> Iterator[Violation]:
 
 
 def _different_entries(player: Player) -> Iterator[Violation]:
-    first: Dict[int, Tuple[int, int]] = {}
+    first: dict[int, tuple[int, int]] = {}
     for (index, term), (node, _) in _entries(player, "applied").items():
         other, known = first.setdefault(index, (node, term))
         if known != term:
@@ -79,7 +79,7 @@ _VISIBLE = {"election-safety": _two_leaders,
             "state-machine-safety": _different_entries}
 
 
-def violations(player: Player) -> List[Violation]:
+def violations(player: Player) -> list[Violation]:
     """Those of the scenario's watched rule come first."""
     found = as_test.violations(player)
     watched = player.scenario.watched_rule

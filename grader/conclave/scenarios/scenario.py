@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, NamedTuple, Sequence
 
 from ..picture.messages import Message, compact
 from . import labs
@@ -17,9 +17,9 @@ class Pattern(NamedTuple):
     """Selects one message on each link. Without links, it selects every
     match, including the late ones."""
 
-    links: Sequence[Tuple[int, int]] = ()
+    links: Sequence[tuple[int, int]] = ()
     kinds: Sequence[str] = ()  # none: any
-    term: Optional[int] = None
+    term: int | None = None
     is_late: bool = False
     skip: int = 0
     label: str = ""  # the start of its label
@@ -47,7 +47,7 @@ class Move(NamedTuple):
 @dataclass
 class Scenario:
     lab: str
-    lines: List[str]
+    lines: list[str]
     title: str = ""
     nodes: int = 3
     seed: int = 1
@@ -56,17 +56,17 @@ class Scenario:
     is_unchanged: bool = False  # it runs without its bug or puzzle
     goal: Sequence[str] = ()  # a rule's name, and the task in words
     harm: Sequence[str] = ()  # a rule's name, and what its violation means
-    hints: List[str] = field(default_factory=list)
-    config: Dict[str, int] = field(default_factory=dict)
-    logs: Dict[int, Sequence[int]] = field(default_factory=dict)
-    terms: Dict[int, Tuple[int, int]] = field(default_factory=dict)  # and vote
+    hints: list[str] = field(default_factory=list)
+    config: dict[str, int] = field(default_factory=dict)
+    logs: dict[int, Sequence[int]] = field(default_factory=dict)
+    terms: dict[int, tuple[int, int]] = field(default_factory=dict)  # and vote
     groups: Sequence[Sequence[int]] = ()
-    moves: List[Move] = field(default_factory=list)
+    moves: list[Move] = field(default_factory=list)
     # Each is also among the moves, as a caption.
-    questions: List[Question] = field(default_factory=list)
+    questions: list[Question] = field(default_factory=list)
 
     @property
-    def ids(self) -> Tuple[int, ...]:
+    def ids(self) -> tuple[int, ...]:
         return tuple(range(1, self.nodes + 1))
 
     @property
@@ -83,29 +83,29 @@ class Scenario:
     def profile(self) -> labs.Profile:
         return labs.profile(self.lab)
 
-    def path(self, line: int) -> List[Move]:
+    def path(self, line: int) -> list[Move]:
         """The moves up to a line, without those of other endings."""
         moves = [move for move in self.moves if move.line <= line]
         return [move for move in moves if move.verb != "ending"
                 and move.ending in (0, moves[-1].ending)]
 
-    def paths(self) -> List[List[Move]]:
+    def paths(self) -> list[list[Move]]:
         """One complete path for each ending."""
         starts = [move.line for move in self.moves if move.verb == "ending"]
         return [self.path(line - 1)
                 for line in (*starts[1:], len(self.lines) + 1)]
 
-    def captions(self) -> Dict[int, str]:
+    def captions(self) -> dict[int, str]:
         """The narration, by line."""
         return {move.line: move.args[0] for move in self.moves
                 if move.verb == "say"}
 
-    def positions(self) -> List[int]:
+    def positions(self) -> list[int]:
         """The lines after which the user can stop; 0 is the start."""
         return [0, *(move.line for move in self.moves
                      if move.verb != "ending")]
 
-    def stops(self) -> List[int]:
+    def stops(self) -> list[int]:
         """Where Next leads: each caption, and each move after the last."""
         said = list(self.captions())
         last = max(said, default=-1)

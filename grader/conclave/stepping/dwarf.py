@@ -4,8 +4,7 @@ write it. It keeps only the attributes that name variables, types and lines."""
 from __future__ import annotations
 
 import struct
-from typing import (Any, Callable, Dict, Iterator, List, NamedTuple, Optional,
-                    Sequence, Tuple)
+from typing import Any, Callable, Iterator, NamedTuple, Sequence
 
 # Tags
 ARRAY, ENUM, PARAMETER, BLOCK, MEMBER, POINTER = 0x01, 0x04, 0x05, 0x0b, \
@@ -40,7 +39,7 @@ _OP_ADDR, _OP_ADDRX = b"\x03", b"\xa1"
 _COMPRESSED = 0x800
 _OBJECT = 1  # the type of a symbol
 
-_Abbreviation = Tuple[int, bool, List[Tuple[str, int, int]]]
+_Abbreviation = tuple[int, bool, list[tuple[str, int, int]]]
 
 
 class BadDwarf(Exception):
@@ -59,7 +58,7 @@ class Die:
 
     def __init__(self, tag: int):
         self.tag = tag
-        self.children: List[Die] = []
+        self.children: list[Die] = []
 
     def __getattr__(self, name: str) -> Any:
         return None
@@ -77,8 +76,8 @@ class Unit(NamedTuple):
     """A compiled file. Each entry's `type` is an entry, its `file` is a path,
     and a static variable has an `address`."""
 
-    entries: List[Die]
-    rows: List[Row]
+    entries: list[Die]
+    rows: list[Row]
 
 
 class Reader:
@@ -118,17 +117,17 @@ class Image:
     def __init__(self, data: bytes):
         if data[:6] != b"\x7fELF\x02\x01":
             raise BadDwarf("the node is not a 64-bit little-endian ELF file")
-        self.sections: Dict[str, bytes] = {}
+        self.sections: dict[str, bytes] = {}
         self.text_address = 0
         self.machine: int = _checked(self._read_sections, data)
 
-    def units(self, offsets: Sequence[int]) -> List[Unit]:
+    def units(self, offsets: Sequence[int]) -> list[Unit]:
         """Reads the units that start at these offsets of .debug_info."""
         return [_checked(self._unit_at, start) for start in offsets]
 
-    def variables(self) -> Dict[str, int]:
+    def variables(self) -> dict[str, int]:
         """The address of each variable, or 0 if its name is ambiguous."""
-        found: Dict[str, int] = {}
+        found: dict[str, int] = {}
         for name, address in _checked(lambda: [
                 (Reader(self.sections[".strtab"], at).text(), address)
                 for at, kind, address
@@ -155,7 +154,7 @@ class Image:
         entries = self._entries(info, start, info.fixed(4) + info.at)
         return self._unit(next(entries)[1], dict(entries))
 
-    def _unit(self, top: Die, entries: Dict[int, Die]) -> Unit:
+    def _unit(self, top: Die, entries: dict[int, Die]) -> Unit:
         files, rows = self._line_table(top.lines)
         for die in entries.values():  # a declaration precedes its definition
             declaration = entries.get(die.declaration)
@@ -175,13 +174,13 @@ class Image:
         return Unit(list(entries.values()), rows)
 
     def _entries(self, info: Reader, start: int, end: int
-                 ) -> Iterator[Tuple[int, Die]]:
+                 ) -> Iterator[tuple[int, Die]]:
         """Each entry of a unit, with its offset in the unit."""
         version = info.fixed(2)
         unread = self._abbreviations(struct.unpack(
             "<2xI" if version >= 5 else "<Ix",
             info.take(6 if version >= 5 else 5))[0])
-        known: Dict[int, _Abbreviation] = {}
+        known: dict[int, _Abbreviation] = {}
         parents = [Die(0)]
         while info.at < end:
             at, code = info.at - start, info.leb()
@@ -205,7 +204,7 @@ class Image:
                 parents.append(die)
             yield at, die
 
-    def _abbreviations(self, at: int) -> Iterator[Tuple[int, _Abbreviation]]:
+    def _abbreviations(self, at: int) -> Iterator[tuple[int, _Abbreviation]]:
         reader = Reader(self.sections[".debug_abbrev"], at)
         for code in iter(reader.leb, 0):
             tag, has_children = reader.leb(), reader.fixed(1)
@@ -242,7 +241,7 @@ class Image:
         return Reader(self.sections[".debug_addr"], top.addresses
                       + 8 * index).fixed(8)
 
-    def _file_table(self, reader: Reader, version: int) -> List[str]:
+    def _file_table(self, reader: Reader, version: int) -> list[str]:
         if version < 5:
             folders, files = [".", *iter(reader.text, "")], [""]
             for name in iter(reader.text, ""):
@@ -259,7 +258,7 @@ class Image:
                            for _ in range(min(count, len(reader.data)))])
         return [_join(tables[0][one[2]][1], one[1]) for one in tables[1]]
 
-    def _line_table(self, at: Optional[int]) -> Tuple[List[str], List[Row]]:
+    def _line_table(self, at: int | None) -> tuple[list[str], list[Row]]:
         if at is None:
             raise BadDwarf("a file has no line numbers")
         reader = Reader(self.sections[".debug_line"], at)

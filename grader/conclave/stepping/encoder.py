@@ -4,7 +4,7 @@ describes the rows."""
 from __future__ import annotations
 
 import struct
-from typing import Any, Dict, Hashable, List, Set, Tuple
+from typing import Any, Hashable
 
 from ..observed.raft_state import self_reported
 from . import window
@@ -15,7 +15,7 @@ from .trail import LOCAL_WRITE, Trail, Turn, Value, Visit
 
 THIS_STEP = -1
 
-Row = List[Any]
+Row = list[Any]
 
 
 class _Table:
@@ -34,11 +34,11 @@ class Encoder:
         self._program, self._survey, self._detailed = program, survey, detailed
         self._places = _Table(None)
         self._values, self._variables = _Table(), _Table()
-        self._named: Set[int] = set()  # steps that some row refers to
-        self._visits: Dict[int, Dict[int, Visit]] = {}  # by step and probe
+        self._named: set[int] = set()  # steps that some row refers to
+        self._visits: dict[int, dict[int, Visit]] = {}  # by step and probe
         self._store = StoreHistory()
 
-    def data(self, choice: window.Choice) -> Dict[str, Any]:
+    def data(self, choice: window.Choice) -> dict[str, Any]:
         program, every = self._program, self._survey.steps
         steps = [self._step(self._detailed.steps[number - 1], skipped)
                  for number, skipped in sorted(choice.details.items())]
@@ -59,10 +59,10 @@ class Encoder:
                       for number in sorted(
                           self._named - {0} - set(choice.details))}}
 
-    def _ran(self, file: int) -> Dict[int, List[int]]:
+    def _ran(self, file: int) -> dict[int, list[int]]:
         """For each line that has code, some steps in which it ran: the last
         before the window, and those on both sides of the opening step."""
-        lines: Dict[int, Tuple[int, int, int]] = {}
+        lines: dict[int, tuple[int, int, int]] = {}
         entered = set()
         for pc in self._program.line_probes:
             function = self._program.function_at(pc)
@@ -91,13 +91,13 @@ class Encoder:
         visit = self._visits.get(writer.step, {}).get(writer.probe)
         return visit.position if visit else -1
 
-    def _writer(self, writer: Writer) -> Tuple[int, ...]:
+    def _writer(self, writer: Writer) -> tuple[int, ...]:
         self._named.add(writer.step)
         return (writer.step, self._position(writer), self._place(writer.pc),
                 self._place(writer.caller))
 
     def _value(self, value: Value, step: int, position: int) -> int:
-        more: Tuple[Hashable, ...] = ()
+        more: tuple[Hashable, ...] = ()
         writer = value.writer
         if writer and writer.step == step and self._position(writer) >= 0:
             more = THIS_STEP, position - self._position(writer)
@@ -107,8 +107,8 @@ class Encoder:
             more = value.old,
         return self._values((value.kind, value.name, value.text, *more))
 
-    def _step(self, step: Step, skipped: int) -> Dict[str, Any]:
-        row: Dict[str, Any] = {
+    def _step(self, step: Step, skipped: int) -> dict[str, Any]:
+        row: dict[str, Any] = {
             "n": step.number, "node": step.node, "time": step.time_us,
             "cause": step.cause, "peer": step.peer, "skipped": skipped,
             "crashed": step.end == CRASHED, "stopped": step.end != RETURNED,
@@ -159,7 +159,7 @@ class Encoder:
         return {key: value for key, value in row.items()
                 if value or key in ("node", "time", "cause", "peer")}
 
-    def _state(self, changes: List[Row], record: Record, text: str) -> None:
+    def _state(self, changes: list[Row], record: Record, text: str) -> None:
         kind, _, node, pc, a, b = record[:6]
         if kind == b"n":
             changes.append(["node", node, a, b])
@@ -180,7 +180,7 @@ class Encoder:
                             raft.commit, raft.applied, raft.base, runs])
 
 
-def _add_event(row: Dict[str, Any], record: Record, text: bytes) -> None:
+def _add_event(row: dict[str, Any], record: Record, text: bytes) -> None:
     """Adds a step's cause, or something that it asked of its host."""
     kind, is_disk, _, _, a, b = record[:6]
     what, _, data = text.partition(b"\0")

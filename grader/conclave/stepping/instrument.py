@@ -24,7 +24,7 @@ import re
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from typing import Iterator, List, NamedTuple, Sequence, Set, Union
+from typing import Iterator, NamedTuple, Sequence
 
 SECTION = ".conclave_probes"
 TYPE_PREFIX = "conclave_type_"  # of a variable that points to a symbol's type
@@ -82,7 +82,7 @@ class X86:
         r"|(?:mov|add|sub|and|x?or|adc|sbb|inc|dec|neg|not|s[ah][lr]|ro[lr]"
         r"|cmp|test|i?mul|i?div|push)([bwlq])")
 
-    def probes(self, name: str, operands: str) -> List[Probe]:
+    def probes(self, name: str, operands: str) -> list[Probe]:
         """Those that precede an instruction. An unknown access is treated like
         a call, after which the recorder looks for changes."""
         found = self._MEMORY.search(operands)
@@ -149,7 +149,7 @@ class Arm:
     comment = "//"
     _WIDTHS = {"b": 1, "h": 2, "w": 4, "s": 4, "x": 8, "d": 8, "q": 16}
 
-    def probes(self, name: str, operands: str) -> List[Probe]:
+    def probes(self, name: str, operands: str) -> list[Probe]:
         if name.startswith("ret"):
             return [Probe(RETURN, 0, "sp")]
         if name in ("bl", "blr"):
@@ -203,9 +203,9 @@ _FUNCTION = re.compile(r"(?<=\.cfi_startproc\n).*?(?=\s\.cfi_endproc)", re.S)
 class _Rewriter:
     """Adds the probes to one file."""
 
-    def __init__(self, machine: Union[X86, Arm]):
+    def __init__(self, machine: X86 | Arm):
         self._machine = machine
-        self.sites: List[str] = []
+        self.sites: list[str] = []
 
     def _call(self, probe: Probe) -> str:
         if probe.kind not in (LINE, RESULT):
@@ -223,7 +223,7 @@ class _Rewriter:
 
     def _body(self, lines: Sequence[str]) -> Iterator[str]:
         place = probed = ""  # a file and a line
-        seen: Set[str] = set()
+        seen: set[str] = set()
         is_located = is_inline = False
         shared = _shared_jumps(lines)
         for at, line in enumerate(lines):
@@ -258,7 +258,7 @@ class _Rewriter:
                 yield self._call(probes[-1]._replace(kind=RESULT))
 
 
-def _shared_jumps(lines: Sequence[str]) -> Set[int]:
+def _shared_jumps(lines: Sequence[str]) -> set[int]:
     """The positions of the jumps that may stand for several statements.
 
     gcc compiles `if (x) break; break;` to a comparison without a branch, and
@@ -267,7 +267,7 @@ def _shared_jumps(lines: Sequence[str]) -> Set[int]:
     labels = {line.partition(":")[0]: at for at, line in enumerate(lines)
               if _JUMP_TARGET.match(line)}
     code = [_INSTRUCTION.match(line) for line in lines]
-    shared: Set[int] = set()
+    shared: set[int] = set()
     for at, first in enumerate(code, 1):
         if first is None or not _COMPARISON.match(first[1]):
             continue
@@ -310,7 +310,7 @@ def add_probes(assembly: str) -> str:
             + "".join(rewriter.sites))
 
 
-def fixed_command(words: Sequence[str]) -> List[str]:
+def fixed_command(words: Sequence[str]) -> list[str]:
     """The compiler's command with our options instead of the user's."""
     return [word for before, word in zip(["", *words], words)
             if before not in _DROPPED_WITH_VALUE
@@ -319,7 +319,7 @@ def fixed_command(words: Sequence[str]) -> List[str]:
         + _FLAGS
 
 
-def _untyped_symbols(assembly: str, source: str) -> List[str]:
+def _untyped_symbols(assembly: str, source: str) -> list[str]:
     """Those that a file uses, but that its debug information lacks."""
     used = re.findall(r"(?:\tbl\t|:got:|\tcallq?\t)(\w+)|[\t*](\w+)@GOT",
                       assembly)

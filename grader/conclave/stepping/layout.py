@@ -6,7 +6,7 @@ from __future__ import annotations
 import functools
 import math
 import struct
-from typing import Iterator, List, NamedTuple, Optional, Tuple
+from typing import Iterator, NamedTuple
 
 from ..observed.byte_text import quoted
 from . import dwarf
@@ -81,7 +81,7 @@ class Scalar(NamedTuple):
         return "UINT64_MAX" if value == (1 << 64) - 1 else str(value)
 
 
-def _fill_of(data: bytes) -> Optional[str]:
+def _fill_of(data: bytes) -> str | None:
     return None if data.strip(data[:1]) else _FILLS.get(data[:1])
 
 
@@ -91,39 +91,39 @@ def string_text(data: bytes, size: int) -> str:
     return _fill_of(data[:8]) or quoted(text, not end and len(data) < size)
 
 
-def bare(kind: Optional[Die]) -> Optional[Die]:
+def bare(kind: Die | None) -> Die | None:
     """Without typedefs and qualifiers; None is void."""
     while kind is not None and kind.tag in _QUALIFIERS:
         kind = kind.type
     return kind
 
 
-def is_char(kind: Optional[Die]) -> bool:
+def is_char(kind: Die | None) -> bool:
     kind = bare(kind)
     return kind is not None and kind.name == "char"
 
 
-def is_span(kind: Optional[Die]) -> bool:
+def is_span(kind: Die | None) -> bool:
     kind = bare(kind)
     return kind is not None and kind.tag == dwarf.STRUCT \
         and kind.name in _SPANS
 
 
-def is_flexible(kind: Optional[Die]) -> bool:
+def is_flexible(kind: Die | None) -> bool:
     """Whether a struct ends with a flexible array."""
     kind = bare(kind)
     return kind is not None and kind.tag == dwarf.STRUCT \
         and any(size_of(one.type) == 0 for one in kind.children[-1:])
 
 
-def is_constant(kind: Optional[Die]) -> bool:
+def is_constant(kind: Die | None) -> bool:
     while kind is not None and kind.tag != dwarf.CONST and \
             kind.tag in (*_QUALIFIERS, dwarf.ARRAY):
         kind = kind.type
     return kind is not None and kind.tag == dwarf.CONST
 
 
-def _lengths(array: Die) -> List[int]:
+def _lengths(array: Die) -> list[int]:
     """Of each dimension; 0 if it is flexible or variable."""
     return [one.count if isinstance(one.count, int) else
             one.last + 1 if isinstance(one.last, int) else 0
@@ -131,7 +131,7 @@ def _lengths(array: Die) -> List[int]:
 
 
 @functools.lru_cache(maxsize=None)
-def size_of(kind: Optional[Die]) -> int:
+def size_of(kind: Die | None) -> int:
     kind = bare(kind)
     if kind is None:
         return 0
@@ -141,14 +141,14 @@ def size_of(kind: Optional[Die]) -> int:
 
 
 @functools.lru_cache(maxsize=None)
-def scalars(kind: Optional[Die]) -> Tuple[Scalar, ...]:
+def scalars(kind: Die | None) -> tuple[Scalar, ...]:
     """All of a variable, except for long arrays."""
     return tuple(_within(kind, "", 0, 0, size_of(kind), MAX_ELEMENTS))
 
 
 @functools.lru_cache(maxsize=None)
-def scalars_within(kind: Optional[Die], offset: int,
-                   size: int) -> Tuple[Scalar, ...]:
+def scalars_within(kind: Die | None, offset: int,
+                   size: int) -> tuple[Scalar, ...]:
     """Those that overlap some bytes of a variable. One byte of a char array is
     an element."""
     return tuple(
@@ -160,7 +160,7 @@ def scalars_within(kind: Optional[Die], offset: int,
 
 
 @functools.lru_cache(maxsize=None)
-def fields(kind: Optional[Die]) -> Tuple[Tuple[str, Scalar], ...]:
+def fields(kind: Die | None) -> tuple[tuple[str, Scalar], ...]:
     """The names and scalars of a summary, in which a span is only its text."""
     spans = {one.path.rpartition(".")[0] for one in scalars(kind) if one.span}
     named = []
@@ -172,7 +172,7 @@ def fields(kind: Optional[Die]) -> Tuple[Tuple[str, Scalar], ...]:
     return tuple(named)
 
 
-def _within(kind: Optional[Die], path: str, at: int, low: int, high: int,
+def _within(kind: Die | None, path: str, at: int, low: int, high: int,
             longest: float) -> Iterator[Scalar]:
     """The scalars of an object at offset `at` that overlap low to high."""
     kind, size = bare(kind), size_of(kind)
@@ -202,7 +202,7 @@ def _within(kind: Optional[Die], path: str, at: int, low: int, high: int,
                 yield one
 
 
-def _elements(array: Die, lengths: List[int], path: str, at: int, low: int,
+def _elements(array: Die, lengths: list[int], path: str, at: int, low: int,
               high: int, longest: float) -> Iterator[Scalar]:
     element = bare(array.type)
     stride = size_of(element) * math.prod(lengths[1:])

@@ -12,8 +12,7 @@ import hashlib
 import pathlib
 import re
 from collections import Counter, defaultdict
-from typing import (Any, Container, Dict, FrozenSet, Iterator, List,
-                    NamedTuple, Sequence, Set, Tuple)
+from typing import Any, Container, Iterator, NamedTuple, Sequence
 
 from ..common import c_source
 from ..common.plural import plural
@@ -32,16 +31,16 @@ _MAX_PATHS = 8   # of a function
 _MAX_ITEMS = 6   # of a series
 _MAX_WRITES = 3  # If a line makes more, it does not show those of zeros.
 
-Pass = List[Visit]  # one execution of a line; a wait splits it
-Path = List[Pass]
-Turn = Tuple[Host, int]  # the step in which a coroutine last ran
-Notes = Dict[str, Tuple[int, str]]  # by line: its passes and their values
+Pass = list[Visit]  # one execution of a line; a wait splits it
+Path = list[Pass]
+Turn = tuple[Host, int]  # the step in which a coroutine last ran
+Notes = dict[str, tuple[int, str]]  # by line: its passes and their values
 
 
 class Fact(NamedTuple):
     name: str
     verb: str
-    items: List[str]  # one for each pass of a line
+    items: list[str]  # one for each pass of a line
 
     def __str__(self) -> str:
         items = self.items[:1] if len(set(self.items)) == 1 else self.items
@@ -50,7 +49,7 @@ class Fact(NamedTuple):
         return f"{self.name} {self.verb} {', '.join(items)}".strip()
 
 
-def of_run(root: pathlib.Path, run: Dict[str, Any]) -> Dict[str, Any]:
+def of_run(root: pathlib.Path, run: dict[str, Any]) -> dict[str, Any]:
     """For each file, such as "1-rpc/frame.c": the SHA-256 of its text, its
     functions as [first line, last line, heading], and [passes, note] by
     line. "others" has, by a function's first line, its calls that ran other
@@ -61,7 +60,7 @@ def of_run(root: pathlib.Path, run: Dict[str, Any]) -> Dict[str, Any]:
 
 
 class _Annotator:
-    def __init__(self, root: pathlib.Path, run: Dict[str, Any]):
+    def __init__(self, root: pathlib.Path, run: dict[str, Any]):
         self._run, self._focus = run, run["open"]
         self._host = next(host_of(step) for step in run["steps"]
                           if step["n"] == self._focus)
@@ -72,16 +71,16 @@ class _Annotator:
         self._restart = max((step["n"] for step in run["steps"]
                              if step["n"] <= self._focus and not step["cause"]
                              and host_of(step) == self._host), default=0)
-        self._paths: Dict[Tuple[int, str], List[Path]] = defaultdict(list)
+        self._paths: dict[tuple[int, str], list[Path]] = defaultdict(list)
         for path in _paths(self._visits, self._focus):
             call = path[0][0].call
             self._paths[call.file, call.function].append(path)
 
-    def file(self, number: int) -> Dict[str, Any]:
+    def file(self, number: int) -> dict[str, Any]:
         text = self._run["files"][number]["text"]
         functions = []
         lines: Notes = {}
-        others: Dict[str, List[Tuple[str, Notes]]] = {}
+        others: dict[str, list[tuple[str, Notes]]] = {}
         # A macro may rename a function. clang drops one that is not used.
         compiled = {line: name for name, file, line, _
                     in self._run["functions"] if file == number}
@@ -114,9 +113,9 @@ class _Annotator:
         return {"digest": hashlib.sha256(text.encode()).hexdigest(),
                 "functions": functions, "lines": lines, "others": others}
 
-    def _different(self, paths: Sequence[Path]) -> List[Path]:
+    def _different(self, paths: Sequence[Path]) -> list[Path]:
         """The most relevant path for each set of lines."""
-        found: Dict[FrozenSet[int], Path] = {}
+        found: dict[frozenset[int], Path] = {}
         for path in sorted(paths, key=self._relevance, reverse=True):
             found.setdefault(frozenset(_by_line(path)), path)
         return list(found.values())[:_MAX_PATHS]
@@ -125,7 +124,7 @@ class _Annotator:
         return {str(line): (len(passes), self._note(passes))
                 for line, passes in _by_line(path).items()}
 
-    def _counts(self, file: int, name: str) -> Dict[Host, int]:
+    def _counts(self, file: int, name: str) -> dict[Host, int]:
         """The calls of the whole run."""
         counts = {}
         for number, node, is_copy, count in self._run["call_counts"]:
@@ -133,7 +132,7 @@ class _Annotator:
                 counts[Host(node, bool(is_copy))] = count
         return counts
 
-    def _relevance(self, path: Path) -> Tuple[int, ...]:
+    def _relevance(self, path: Path) -> tuple[int, ...]:
         """Unless a step is known to be wrong, the call that reaches the most
         lines says more than the last, often an idle or restarted node's."""
         last = path[-1][-1]
@@ -144,7 +143,7 @@ class _Annotator:
                 len(_by_line(path)),
                 last.step < self._restart, last.step, last.call.number)
 
-    def _heading(self, name: str, path: Path, counts: Dict[Host, int],
+    def _heading(self, name: str, path: Path, counts: dict[Host, int],
                  entries: Container[int]) -> str:
         call = path[0][0].call
         part = "" if path[0][0].line in entries else "part of "
@@ -157,10 +156,10 @@ class _Annotator:
     def _note(self, passes: Sequence[Pass]) -> str:
         """Elements of one array share a series, such as `peers[…].next`."""
         # By a name without indexes, a verb, and its occurrence in the pass.
-        series: Dict[Tuple[str, str, int], List[str]] = {}
-        names: Dict[Tuple[str, str, int], str] = {}
+        series: dict[tuple[str, str, int], list[str]] = {}
+        names: dict[tuple[str, str, int], str] = {}
         for index, parts in enumerate(passes):
-            seen: Counter[Tuple[str, str]] = Counter()
+            seen: Counter[tuple[str, str]] = Counter()
             for name, verb, text in dict.fromkeys(self._values(parts)):
                 general = _INDEX.sub("[…]", name)
                 seen[general, verb] += 1
@@ -173,7 +172,7 @@ class _Annotator:
         return "; ".join(str(fact) for fact in facts
                          if _is_informative(fact, facts))
 
-    def _values(self, parts: Pass) -> Iterator[Tuple[str, str, str]]:
+    def _values(self, parts: Pass) -> Iterator[tuple[str, str, str]]:
         for visit in parts:
             for value in visit.values:
                 if value.kind == WAIT and visit is parts[0]:
@@ -227,17 +226,17 @@ def _is_informative(fact: Fact, facts: Sequence[Fact]) -> bool:
     return bool(items)
 
 
-def _by_line(path: Path) -> Dict[int, List[Pass]]:
-    passes: Dict[int, List[Pass]] = defaultdict(list)
+def _by_line(path: Path) -> dict[int, list[Pass]]:
+    passes: dict[int, list[Pass]] = defaultdict(list)
     for parts in path:
         passes[parts[0].line].append(parts)
     return passes
 
 
-def _paths(visits: Visits, focus: int) -> List[Path]:
+def _paths(visits: Visits, focus: int) -> list[Path]:
     """A path ends at a gap in the recording, and with the deciding step."""
-    paths: List[Path] = []
-    latest: Dict[Call, Path] = {}
+    paths: list[Path] = []
+    latest: dict[Call, Path] = {}
     for visit in visits.at.values():
         path = latest.get(visit.call)
         end = path[-1][-1] if path else visit
@@ -253,9 +252,9 @@ def _paths(visits: Visits, focus: int) -> List[Path]:
     return paths
 
 
-def _waiting_lines(run: Dict[str, Any]) -> Dict[Tuple[int, int], Set[Turn]]:
+def _waiting_lines(run: dict[str, Any]) -> dict[tuple[int, int], set[Turn]]:
     """Where coroutines wait after the deciding step, by file and line."""
-    slots: Dict[Host, Dict[int, Tuple[int, List[int]]]] = defaultdict(dict)
+    slots: dict[Host, dict[int, tuple[int, list[int]]]] = defaultdict(dict)
     for step in run["steps"]:
         if step["n"] > run["open"]:
             break
@@ -269,7 +268,7 @@ def _waiting_lines(run: Dict[str, Any]) -> Dict[Tuple[int, int], Set[Turn]]:
                     details[3], details[4:]
         if step.get("stopped"):
             slots[host_of(step)].clear()
-    lines: Dict[Tuple[int, int], Set[Turn]] = defaultdict(set)
+    lines: dict[tuple[int, int], set[Turn]] = defaultdict(set)
     for host, waiters in slots.items():
         if host.is_copy != is_copy:
             continue

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import struct
-from typing import Dict, NamedTuple, Optional
+from typing import NamedTuple
 
 from .dwarf import Image
 
@@ -14,8 +14,8 @@ _ARM_PROBE = 0xa9be7be0  # stp x0, x30, [sp, -32]!
 class Frame(NamedTuple):
     """Distances from a function's frame pointer, as far as they are known."""
 
-    call_frame: Optional[int]  # to the caller's stack pointer
-    registers: Dict[int, int]  # by DWARF's numbers
+    call_frame: int | None  # to the caller's stack pointer
+    registers: dict[int, int]  # by DWARF's numbers
 
 
 def frame_of(image: Image, low: int, high: int) -> Frame:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Dict, Optional, Set
 
 from ..common import c_source
 from .visits import Value, Visit, Visits
@@ -50,11 +49,11 @@ _MAX_COPIES = 50  # that are followed back
 
 
 class Outcomes:
-    def __init__(self, root: pathlib.Path, visits: Visits, own: Set[str]):
+    def __init__(self, root: pathlib.Path, visits: Visits, own: set[str]):
         """`own` has the recorded functions, which return what they return
         whatever a header says."""
         self._visits, self._own = visits, own
-        self._numbers: Dict[str, str] = {}  # by name, in the header's order
+        self._numbers: dict[str, str] = {}  # by name, in the header's order
         for name, value in _ENUMERATOR.findall(
                 c_source.code_of((root / _HEADER).read_text())):
             self._numbers[name] = self._numbers.get(value, value)
@@ -112,7 +111,7 @@ class Outcomes:
                           LOCAL_READ)
 
 
-def _sole_operand(code: str) -> Optional[str]:
+def _sole_operand(code: str) -> str | None:
     """The name, or "f()", if the expression that starts here is no more."""
     operand = _OPERAND.match(code)
     if operand is None:

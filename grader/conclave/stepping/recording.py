@@ -7,8 +7,7 @@ import pathlib
 import re
 import struct
 import tempfile
-from typing import (Any, Dict, Iterator, List, Mapping, NamedTuple, Optional,
-                    Tuple)
+from typing import Any, Iterator, Mapping, NamedTuple
 
 from ..worlds.replay import Found, Replay
 from .program import Program
@@ -22,7 +21,7 @@ _HIDDEN = 2**32 - 1  # WRITER_HIDDEN
 CRASHED, RETURNED, STOPPED_NODE = range(3)  # enum step_end
 
 # kind, size, node, pc, a, b, c, d, e
-Record = Tuple[Any, ...]
+Record = tuple[Any, ...]
 
 
 class NotRecorded(Exception):
@@ -63,7 +62,7 @@ class Step(NamedTuple):
 class Recording:
     """One run of the recorder."""
 
-    def __init__(self, path: pathlib.Path, program: Optional[Program],
+    def __init__(self, path: pathlib.Path, program: Program | None,
                  found: Found):
         self.found = found
         functions = program.functions if program else []
@@ -82,7 +81,7 @@ class Recording:
         kinds = self._data[::_RECORD.size]
         self._starts = [one.start() * _RECORD.size
                         for one in re.finditer(b"S", kinds)]
-        self.steps: List[Step] = []
+        self.steps: list[Step] = []
         for number, at in enumerate(self._starts, 1):
             _, cause, node, copy, time_us, trace_hash, probes, end, peer = \
                 _RECORD.unpack_from(self._data, at)
@@ -97,13 +96,13 @@ class Recording:
         start, end = self._starts[step - 1:step + 1]
         return _RECORD.iter_unpack(self._data[start + _RECORD.size:end])
 
-    def line_steps(self, pc: int) -> Tuple[int, int]:
+    def line_steps(self, pc: int) -> tuple[int, int]:
         """When a line's probe last ran up to the mark, and first after it."""
         last, following = _LINE_STEPS.unpack_from(
             self._lines, (pc - self._low) * _LINE_STEPS.size)
         return last, following
 
-    def call_counts(self) -> Iterator[Tuple[int, int, int, int]]:
+    def call_counts(self) -> Iterator[tuple[int, int, int, int]]:
         """Rows of a function, a node, 1 for its copies, and their calls."""
         for index, (count,) in enumerate(_CALLS.iter_unpack(self._calls)):
             if count:
@@ -131,8 +130,8 @@ def probed(replay: Replay, program: Program, details: Mapping[int, int],
         *(("d", *one) for one in sorted(details.items()))])
 
 
-def _run(replay: Replay, node: pathlib.Path, program: Optional[Program],
-         watched: List[Tuple[str, int, int]]) -> Recording:
+def _run(replay: Replay, node: pathlib.Path, program: Program | None,
+         watched: list[tuple[str, int, int]]) -> Recording:
     with tempfile.TemporaryDirectory(prefix="cv-steps-") as folder:
         watch, record = (pathlib.Path(folder, name)
                          for name in ("watch", "record"))
@@ -142,9 +141,9 @@ def _run(replay: Replay, node: pathlib.Path, program: Optional[Program],
             file_bytes=_FILE_BYTES))
 
 
-def _watched(program: Program) -> Iterator[Tuple[str, int, int]]:
+def _watched(program: Program) -> Iterator[tuple[str, int, int]]:
     # Each file that includes a header has its own copy of a static function.
-    first: Dict[Tuple[int, int, str], int] = {}
+    first: dict[tuple[int, int, str], int] = {}
     for function in program.functions:
         yield "f", function.low, function.high
         yield "c", first.setdefault(

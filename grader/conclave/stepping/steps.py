@@ -13,7 +13,7 @@ import json
 import pathlib
 from dataclasses import dataclass
 from itertools import chain
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, NamedTuple, Sequence
 
 from ..worlds.replay import Reason, Replay
 from . import recording, window
@@ -26,14 +26,14 @@ _REPLY_STEPS = 3     # of a node, between sending a reply and its arrival
 _DIFFERS = ("the run with probes had another trace hash than the graded run; "
             "look for uninitialized memory or a dependence on addresses")
 
-Event = Tuple[int, Optional[int]]  # a time, and a node if one is known
+Event = tuple[int, int | None]  # a time, and a node if one is known
 
 
 class Reply(NamedTuple):
     """When a client got one."""
 
     time_us: int
-    node: Optional[int]
+    node: int | None
     connection: int
 
 
@@ -46,16 +46,16 @@ class Request:
     program: Program        # the same with probes
     end_us: int             # of the test
     has_waited: bool = False        # the test timed out
-    focus: Optional[Event] = None   # where to open if no step was wrong
-    cause: Optional[Event] = None   # where to open even if one was
-    culprit: Optional[int] = None   # the node that the failure names
-    until_us: Optional[int] = None  # where to open in any case
+    focus: Event | None = None   # where to open if no step was wrong
+    cause: Event | None = None   # where to open even if one was
+    culprit: int | None = None   # the node that the failure names
+    until_us: int | None = None  # where to open in any case
     linked: Sequence[Event] = ()
     replies: Sequence[Reply] = ()  # that are blamed; the last is wrong
-    lines: Sequence[Tuple[int, int]] = ()  # that the report names
+    lines: Sequence[tuple[int, int]] = ()  # that the report names
 
 
-def record(request: Request) -> Dict[str, Any]:
+def record(request: Request) -> dict[str, Any]:
     """Raises NotRecorded or Unfinished."""
     graded = recording.plain(request.replay, request.graded)
     if request.replay.trace_hash not in ("", graded.found.hash):
@@ -71,7 +71,7 @@ def record(request: Request) -> Dict[str, Any]:
     senders = {reply: _possible_senders(upcalls, reply)
                for reply in reversed(request.replies)}
 
-    def run(details: Dict[int, int], mark: int, end: int,
+    def run(details: dict[int, int], mark: int, end: int,
             asks_raft: bool) -> Recording:
         return recording.probed(request.replay, request.program, details, mark,
                                 end, asks_raft)
@@ -108,14 +108,14 @@ def record(request: Request) -> Dict[str, Any]:
     raise NotRecorded(_DIFFERS)
 
 
-def _possible_senders(upcalls: Sequence[Step], reply: Reply) -> List[int]:
+def _possible_senders(upcalls: Sequence[Step], reply: Reply) -> list[int]:
     numbers = [one.number for one in upcalls
                if one.node == reply.node and one.time_us <= reply.time_us]
     return numbers[::-1][:_REPLY_STEPS]
 
 
-def _reply_line(steps: Sequence[Dict[str, Any]], reply: Reply,
-                senders: Sequence[int]) -> Optional[Tuple[int, int]]:
+def _reply_line(steps: Sequence[dict[str, Any]], reply: Reply,
+                senders: Sequence[int]) -> tuple[int, int] | None:
     """The step that sent a reply, and the position of its line; None if that
     is not recorded."""
     for step in reversed([one for one in steps if one["n"] in senders]):
@@ -142,7 +142,7 @@ def _step_at(upcalls: Sequence[Step], event: Event) -> int:
 
 
 def _focus(request: Request, run: Recording,
-           upcalls: Sequence[Step]) -> Tuple[int, str]:
+           upcalls: Sequence[Step]) -> tuple[int, str]:
     """`upcalls` lack the steps of copies, as `run.found` does."""
     if request.until_us is not None:
         return _step_at(

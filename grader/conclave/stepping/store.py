@@ -3,7 +3,7 @@ recorded call that changed the same part of that node's store."""
 
 from __future__ import annotations
 
-from typing import Dict, Hashable, List, NamedTuple, Sequence, Tuple
+from typing import Hashable, NamedTuple, Sequence
 
 _LOG, _VOTE = "the log", "the stored term and vote"
 _READS = {"store_base_index": _LOG, "store_last_index": _LOG,
@@ -25,10 +25,10 @@ class StoreHistory:
     """Takes the recorded steps in order."""
 
     def __init__(self) -> None:
-        self._last_changes: Dict[Tuple[Hashable, str], Tuple[int, int]] = {}
+        self._last_changes: dict[tuple[Hashable, str], tuple[int, int]] = {}
 
     def reads(self, host: Hashable, step: int,
-              calls: Sequence[Tuple[str, int]]) -> List[StoreRead]:
+              calls: Sequence[tuple[str, int]]) -> list[StoreRead]:
         """`calls` has each called function and the position of its line."""
         reads = []
         for function, position in calls:

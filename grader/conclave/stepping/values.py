@@ -5,7 +5,7 @@ None."""
 from __future__ import annotations
 
 import struct
-from typing import Dict, List, Optional, Sequence
+from typing import Sequence
 
 from ..observed.byte_text import quoted
 from . import dwarf, layout
@@ -26,7 +26,7 @@ class Memory:
     def __init__(self, program: Program):
         self.base = 0  # the address of the node's image
         self._program = program
-        self._chunks: Dict[int, bytes] = {}
+        self._chunks: dict[int, bytes] = {}
 
     def forget(self) -> None:
         self._chunks.clear()
@@ -46,13 +46,13 @@ class Memory:
     def word(self, address: int) -> int:
         return int.from_bytes(self.read(address, 8), "little")
 
-    def text_at(self, scalar: Scalar, start: int) -> Optional[str]:
+    def text_at(self, scalar: Scalar, start: int) -> str | None:
         """A scalar of the object at the address `start`."""
         return self._text(scalar, self.read(
             start + scalar.offset,
             16 if scalar.span else min(scalar.size, _MAX_TEXT_BYTES)))
 
-    def object_text(self, kind: Optional[Die], data: bytes) -> Optional[str]:
+    def object_text(self, kind: Die | None, data: bytes) -> str | None:
         """A whole object, given its first bytes."""
         scalars = layout.scalars(kind)
         if scalars and (not scalars[0].path or layout.is_span(kind)):
@@ -78,7 +78,7 @@ class Memory:
         content = self.object_text(kind, self.read(address, min(size, 128)))
         return text if content is None else f"{text} → {content}"
 
-    def _field(self, scalar: Scalar, data: bytes) -> Optional[str]:
+    def _field(self, scalar: Scalar, data: bytes) -> str | None:
         """Within a whole object, a span's pointer stands for the span."""
         if scalar.span and data[:16] == bytes(16):
             return self._span(scalar.span, 0, data[8:16])
@@ -89,7 +89,7 @@ class Memory:
                 scalar, int.from_bytes(data[:8], "little"), text)
         return text
 
-    def _text(self, scalar: Scalar, data: bytes) -> Optional[str]:
+    def _text(self, scalar: Scalar, data: bytes) -> str | None:
         """`data` starts with the scalar."""
         if scalar.type.tag == dwarf.ARRAY:
             return layout.string_text(data[:min(scalar.size, _MAX_TEXT_BYTES)],
@@ -109,7 +109,7 @@ class Memory:
                 else f"{text} → {shown}"
         return self._program.pointer_text(raw - self.base) or text
 
-    def _span(self, kind: str, address: int, length: bytes) -> Optional[str]:
+    def _span(self, kind: str, address: int, length: bytes) -> str | None:
         size = int.from_bytes(length, "little")
         if len(length) < 8 or size >> 32:
             return None
@@ -122,7 +122,7 @@ class Memory:
 
 def _entries(data: bytes, size: int) -> str:
     """The entries that next_entry has yet to return."""
-    parts: List[str] = []
+    parts: list[str] = []
     at = 0
     while at + _ENTRY_HEAD.size <= len(data):
         term, length = _ENTRY_HEAD.unpack_from(data, at)

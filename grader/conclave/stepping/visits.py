@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, NamedTuple, Sequence
 
 from ..common import c_source
 from .encoder import THIS_STEP
 from .trail import LOCAL_READ, READ, RETURN
 
-Position = Tuple[int, int]  # a step, and a position in its visits
+Position = tuple[int, int]  # a step, and a position in its visits
 
 
 class Host(NamedTuple):
@@ -30,7 +30,7 @@ class Value(NamedTuple):
     kind: str  # see trail.py
     name: str
     text: str
-    writer: Optional[Position] = None  # of a read, if it was recorded
+    writer: Position | None = None  # of a read, if it was recorded
 
 
 @dataclass(eq=False)
@@ -42,32 +42,32 @@ class Visit:
     step: int
     time_us: int
     previous_turn: int  # the step in which its coroutine last ran, or 0
-    values: List[Value]
-    returns: List[Visit] = field(default_factory=list)  # of its callees
+    values: list[Value]
+    returns: list[Visit] = field(default_factory=list)  # of its callees
 
-    def of_kind(self, *kinds: str) -> List[Value]:
+    def of_kind(self, *kinds: str) -> list[Value]:
         return [value for value in self.values if value.kind in kinds]
 
 
-def host_of(step: Dict[str, Any]) -> Host:
+def host_of(step: dict[str, Any]) -> Host:
     return Host(step["node"], bool(step.get("copy")))
 
 
 class Visits:
     """All recorded visits, in the order in which they began."""
 
-    def __init__(self, run: Dict[str, Any]):
+    def __init__(self, run: dict[str, Any]):
         self._run = run
         # The lines of each file, without comments and strings.
         self.code = [["", *c_source.code_of(file["text"]).split("\n")]
                      for file in run["files"]]
-        self.at: Dict[Position, Visit] = {}
+        self.at: dict[Position, Visit] = {}
         for step in run["steps"]:
             self._add_step(step)
 
-    def _add_step(self, step: Dict[str, Any]) -> None:
+    def _add_step(self, step: dict[str, Any]) -> None:
         number = step["n"]
-        latest: Dict[int, Visit] = {}  # by the position of its call
+        latest: dict[int, Visit] = {}  # by the position of its call
         for position, (index, line, *values) in enumerate(
                 step.get("visits", ())):
             function, caller, turn, _, count = step["calls"][index]
@@ -83,7 +83,7 @@ class Visits:
                     self.at[number, caller].returns.append(returning)
             latest[index] = visit
 
-    def _move_result(self, visit: Visit, previous: Optional[Visit]) -> Visit:
+    def _move_result(self, visit: Visit, previous: Visit | None) -> Visit:
         """A function returns at its closing brace, but a reader looks for the
         result at the line before it. Returns the visit with the result."""
         code = self.code[visit.call.file][visit.line]

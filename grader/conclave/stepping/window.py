@@ -9,7 +9,7 @@ except for the copy with which the run ends.
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, Iterator, NamedTuple, Sequence, Set
+from typing import Iterable, Iterator, NamedTuple, Sequence
 
 from .program import Program
 from .recording import Recording, Step
@@ -24,7 +24,7 @@ _EARLIER_PROBES, _EARLIER_STEPS = 6_000, 80
 class Choice(NamedTuple):
     first: int  # of the window
     last: int
-    details: Dict[int, int]  # step -> how many of its probes to skip
+    details: dict[int, int]  # step -> how many of its probes to skip
 
 
 def skipped(step: Step) -> int:
@@ -79,7 +79,7 @@ def _leads(survey: Recording, program: Program, focus: int) -> Iterator[int]:
              if program.function_at(pc)}
     calls = {program.function_at(pc): lines[pc] for pc in reversed(lines)}
 
-    def last_writes(wanted: bytes) -> Set[int]:
+    def last_writes(wanted: bytes) -> set[int]:
         return {step for kind, _, _, _, _, _, step, _, pc in records
                 if kind == wanted and pc}
 

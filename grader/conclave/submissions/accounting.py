@@ -11,7 +11,7 @@ import contextlib
 import pathlib
 import re
 from dataclasses import replace
-from typing import Dict, Iterator, List, Mapping, Optional, Set, Tuple
+from typing import Iterator, Mapping
 
 from basics.sources import BadFile, as_text, is_source, plain, read_regular
 
@@ -55,13 +55,13 @@ class _Accounting:
         self._lacking = self._needed_names()
         self._needed = set(filter(self._is_needed, self._left_out))
         # These exist in unused files, so nothing may call them missing.
-        self._explained_names: Set[str] = set()
-        self._explained_includes: Set[str] = set()
-        self._included: Dict[str, Entry] = {}  # those files, by path
+        self._explained_names: set[str] = set()
+        self._explained_includes: set[str] = set()
+        self._included: dict[str, Entry] = {}  # those files, by path
 
     def account(self) -> Account:
         """Each step leaves out what the steps before it have explained."""
-        dropped: List[Entry] = []
+        dropped: list[Entry] = []
         for file in self._left_out:
             dropped += self._of_left_out(file)
         entries = []
@@ -87,7 +87,7 @@ class _Accounting:
         return Account(tuple(entries),
                        "" if is_sound else self._cleaned(self._salvage.log))
 
-    def _needed_names(self) -> Set[str]:
+    def _needed_names(self) -> set[str]:
         """The names that the linker missed, unless only scratch files want
         them."""
         lacking = self._salvage.lacking
@@ -126,7 +126,7 @@ class _Accounting:
             output = self._labs[lab].with_paths(output, directory)
         return bad_includes.without(output, self._explained_includes)
 
-    def _explain_names(self, content: bytes) -> Set[str]:
+    def _explain_names(self, content: bytes) -> set[str]:
         """Notes and returns the lacking names that an unused file defines."""
         names = {name for name, definition
                  in c_definitions.in_source(content).items()
@@ -155,14 +155,14 @@ class _Accounting:
         if not causes:
             yield self._of_uncompiled(file, entry, has_starter or is_used)
 
-    def _of_included_c(self, file: File) -> List[Cause]:
+    def _of_included_c(self, file: File) -> list[Cause]:
         """A C file that is included breaks the files that include it, if it
         is left out itself or if they get its definitions a second time."""
         lab, name = file
         files = self._labs[lab].files
         double = self._salvage.doubled.get(file)
         shared = double and c_definitions.find(files, name, double.name)
-        included: Set[str] = set()
+        included: set[str] = set()
         for other in files:
             if other.endswith(".c"):
                 included.update(included_by(files, other)[1:])
@@ -176,7 +176,7 @@ class _Accounting:
                     self._root, lab, self._labs[lab], part))
         return causes
 
-    def _of_unreachable(self, file: File) -> List[Cause]:
+    def _of_unreachable(self, file: File) -> list[Cause]:
         lab, name = file
         found = bad_includes.of_unreachable(
             self._root, self._labs[lab], name,
@@ -188,7 +188,7 @@ class _Accounting:
                                              cause.remedy, lab, is_needed=True)
         return [cause for _, cause in found.values()]
 
-    def _of_definitions(self, file: File) -> List[Cause]:
+    def _of_definitions(self, file: File) -> list[Cause]:
         double = self._salvage.doubled.get(file)
         if double:
             return list(self._collisions.of_double(file, double))
@@ -346,7 +346,7 @@ class _Accounting:
                      function=missing.names[0])
 
 
-def _of_invisible(lab: str, taken: Taken, symbol: str) -> Optional[Entry]:
+def _of_invisible(lab: str, taken: Taken, symbol: str) -> Entry | None:
     """For a lacking name that is static, or that is only declared extern."""
     for name, content in sorted(taken.files.items()):
         path = taken.path(name)
@@ -370,7 +370,7 @@ def _of_invisible(lab: str, taken: Taken, symbol: str) -> Optional[Entry]:
     return None
 
 
-def _first_error(output: str, paths: List[str]) -> Tuple[str, Optional[str]]:
+def _first_error(output: str, paths: list[str]) -> tuple[str, str | None]:
     """Its path, and a text such as ": line 7: expected ';'", or None if the
     compiler reported no error. `paths` are a C file and the headers that it
     includes."""

@@ -13,7 +13,6 @@ import shutil
 import subprocess
 import sys
 from dataclasses import dataclass
-from typing import List
 
 ARCHITECTURES = ("x86_64", "aarch64")
 
@@ -26,7 +25,7 @@ class Target:
     compiler: str
     is_cross: bool = False
 
-    def make_variables(self, build: str) -> List[str]:
+    def make_variables(self, build: str) -> list[str]:
         """The native compiler's flags need not suit a cross compiler."""
         if not self.is_cross:
             return []
@@ -65,7 +64,7 @@ def cross(name: str) -> Target:
 
 
 @functools.lru_cache(maxsize=None)
-def targets(what: str, is_local: bool = False) -> List[Target]:
+def targets(what: str, is_local: bool = False) -> list[Target]:
     """Returns the native target, then each installed cross compiler.
 
     Warns, once, about each architecture for which `what` cannot be built.

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import pathlib
 import re
-from typing import Dict, List, Set, Tuple
 
 from basics.sources import is_source, plain
 
@@ -28,7 +27,7 @@ def _operand(error: re.Match[str]) -> str:
     return error["gcc"] or error["clang"]
 
 
-def without(output: str, operands: Set[str]) -> str:
+def without(output: str, operands: set[str]) -> str:
     """The compiler's output without its claims that these do not exist."""
     return _NOT_FOUND.sub(
         lambda error: "" if _operand(error) in operands else error[0], output)
@@ -50,7 +49,7 @@ def of_c_file(root: pathlib.Path, lab: str, taken: Taken, name: str) -> Cause:
 
 
 def of_unreachable(root: pathlib.Path, taken: Taken, name: str, output: str
-                   ) -> Dict[str, Tuple[str, Cause]]:
+                   ) -> dict[str, tuple[str, Cause]]:
     """Maps the operand of each failing #include of a C file to the path that
     it means, and to the cause. The compiler stops at the first of them."""
     failed = set(map(_operand, _NOT_FOUND.finditer(output)))
@@ -90,7 +89,7 @@ def guard_remedy(taken: Taken, name: str, erroneous: str) -> str:
     return ""
 
 
-def _places(taken: Taken, operand: str) -> List[str]:
+def _places(taken: Taken, operand: str) -> list[str]:
     places = []
     for name, content in sorted(taken.files.items()):
         places += [f"{taken.path(name)}:{line}"
@@ -99,13 +98,13 @@ def _places(taken: Taken, operand: str) -> List[str]:
     return places
 
 
-def _includes(places: List[str], operand: str) -> str:
+def _includes(places: list[str], operand: str) -> str:
     verb = "includes" if len(places) == 1 else "include"
     return f"{listed(places)} {verb} {show(operand)}"
 
 
 def _remedy(taken: Taken, meant: includes.Unreachable, path: str, operand: str,
-            places: List[str]) -> str:
+            places: list[str]) -> str:
     file = meant.path
     if file.is_symlink():
         return f"Replace the link {path} with the file."

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import functools
 import re
-from typing import (Dict, Iterable, Iterator, List, Mapping, NamedTuple,
-                    Optional, Tuple)
+from typing import Iterable, Iterator, Mapping, NamedTuple
 
 from ..common import c_source
 from . import includes
@@ -27,7 +26,7 @@ class Definition(NamedTuple):
     file: str = ""         # set by find()
 
 
-def included_by(files: Mapping[str, bytes], name: str) -> List[str]:
+def included_by(files: Mapping[str, bytes], name: str) -> list[str]:
     """A file, and each of `files` that it includes directly or indirectly."""
     found = [name] if name in files else []
     for file in found:
@@ -39,7 +38,7 @@ def included_by(files: Mapping[str, bytes], name: str) -> List[str]:
 
 
 def find(files: Mapping[str, bytes], name: str, symbol: str
-         ) -> Optional[Definition]:
+         ) -> Definition | None:
     """The definition that the compiler sees in the C file `name`."""
     for file in included_by(files, name):
         definition = in_source(files[file]).get(symbol)
@@ -58,7 +57,7 @@ def places(labs: Iterable[Taken], symbol: str) -> Iterator[str]:
 
 
 @functools.lru_cache(maxsize=128)
-def functions(content: bytes) -> Dict[str, c_source.Function]:
+def functions(content: bytes) -> dict[str, c_source.Function]:
     return c_source.functions_in(content.decode("utf-8-sig", "replace"))
 
 
@@ -66,7 +65,7 @@ def functions(content: bytes) -> Dict[str, c_source.Function]:
 def in_source(content: bytes) -> Mapping[str, Definition]:
     """All definitions of one file, by name."""
     source = content.decode("utf-8-sig", "replace")
-    found: Dict[str, Definition] = {}
+    found: dict[str, Definition] = {}
     outside = list(source)  # with a semicolon in place of each function's body
     for name, function in functions(content).items():
         found[name] = Definition(function.first, True, function.is_static)
@@ -87,7 +86,7 @@ def in_source(content: bytes) -> Mapping[str, Definition]:
     return found
 
 
-def _as_extern(source: str, declarators: List[List[_Token]]) -> str:
+def _as_extern(source: str, declarators: list[list[_Token]]) -> str:
     """Returns "" if they also define a type, which cannot be repeated."""
     text = ", ".join(source[tokens[0].start():tokens[-1].end()]
                      for tokens in declarators if tokens)
@@ -95,7 +94,7 @@ def _as_extern(source: str, declarators: List[List[_Token]]) -> str:
     return f"extern {text};" if "{" not in text and text.isprintable() else ""
 
 
-def _with_depths(tokens: List[_Token]) -> Iterator[Tuple[int, _Token]]:
+def _with_depths(tokens: list[_Token]) -> Iterator[tuple[int, _Token]]:
     depth = 0
     for token in tokens:
         depth -= token[0] in c_source.CLOSE
@@ -103,9 +102,9 @@ def _with_depths(tokens: List[_Token]) -> Iterator[Tuple[int, _Token]]:
         depth += token[0] in c_source.OPEN
 
 
-def _split(tokens: List[_Token], separator: str) -> List[List[_Token]]:
+def _split(tokens: list[_Token], separator: str) -> list[list[_Token]]:
     """Splits at each separator outside of brackets."""
-    parts: List[List[_Token]] = [[]]
+    parts: list[list[_Token]] = [[]]
     for depth, token in _with_depths(tokens):
         if depth <= 0 and token[0] == separator:
             parts.append([])
@@ -114,7 +113,7 @@ def _split(tokens: List[_Token], separator: str) -> List[List[_Token]]:
     return parts
 
 
-def _variable(tokens: List[_Token]) -> Optional[_Token]:
+def _variable(tokens: list[_Token]) -> _Token | None:
     """The name in "int a", "*b[2]" or "void (*c)(int)". There is none in
     "int f(void)" or "struct s { int d; }"."""
     outer = [token for depth, token in _with_depths(tokens) if depth == 0]

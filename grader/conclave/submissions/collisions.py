@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Iterator, List, Mapping, Optional, Set, Tuple
+from typing import Iterator, Mapping
 
 from ..common import c_source
 from ..course.file_account import listed
@@ -16,8 +16,8 @@ from .salvage import Salvage
 from .stage_files import Taken
 
 
-def unused_work(unused: bytes, used: bytes, skeleton: Optional[bytes]
-                ) -> List[str]:
+def unused_work(unused: bytes, used: bytes, skeleton: bytes | None
+                ) -> list[str]:
     """The functions that are written in one file, and stubs in the other."""
     given, ours, theirs = map(c_definitions.functions,
                               (skeleton or b"", unused, used))
@@ -62,7 +62,7 @@ class Collisions:
         return Cause(f"{place} defines main(): a node has its own", remedy,
                      is_forbidden=True)
 
-    def of_copy(self, file: File) -> Optional[Cause]:
+    def of_copy(self, file: File) -> Cause | None:
         """For a file that is evidently a version of another in its lab."""
         lab, name = file
         taken, salvage = self._labs[lab], self._salvage
@@ -83,7 +83,7 @@ class Collisions:
                 return Cause(reason, remedy, is_singular=True)
         return None
 
-    def work_in(self, file: File) -> List[str]:
+    def work_in(self, file: File) -> list[str]:
         """The functions that a file implements, and the lab's own files have
         only as stubs."""
         lab, name = file
@@ -95,7 +95,7 @@ class Collisions:
         return work
 
     def _find(self, file: File, symbol: str
-              ) -> Tuple[Optional[Definition], str]:
+              ) -> tuple[Definition | None, str]:
         """A definition and its place. One that a macro makes is not found."""
         taken = self._labs[file[0]]
         found = c_definitions.find(taken.files, file[1], symbol)
@@ -160,7 +160,7 @@ def _of_header(symbol: str, taken: Taken, definition: Definition, place: str
     return Cause(reason, remedy)
 
 
-def _called(symbol: str, definition: Optional[Definition]) -> str:
+def _called(symbol: str, definition: Definition | None) -> str:
     if definition is None:
         return symbol
     if definition.is_function:
@@ -168,7 +168,7 @@ def _called(symbol: str, definition: Optional[Definition]) -> str:
     return f"the variable {symbol}"
 
 
-def _exported(content: bytes) -> Set[str]:
+def _exported(content: bytes) -> set[str]:
     return {name for name, function in c_definitions.functions(content).items()
             if not function.is_static}
 

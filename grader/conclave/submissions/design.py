@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Mapping, Set
+from typing import Mapping
 
 from ..common import c_source
 from ..course import guidance, kit, starters
@@ -60,7 +60,7 @@ def originals(root: pathlib.Path, stages: Mapping[str, pathlib.Path]
     return found
 
 
-def _declared(header: bytes) -> Set[str]:
+def _declared(header: bytes) -> set[str]:
     return set(re.findall(r"(\w+)\s*\(", c_source.code_of(_text(header))))
 
 

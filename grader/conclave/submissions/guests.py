@@ -7,7 +7,7 @@ program for each name.
 from __future__ import annotations
 
 import pathlib
-from typing import Dict, Mapping, Sequence
+from typing import Mapping, Sequence
 
 from ..common.failure import GraderError
 from ..course.results import OWN
@@ -18,7 +18,7 @@ from .submission import Submission
 
 def build(beside: Builder, lab: Lab, labs: Mapping[str, Lab],
           tests: Sequence[Test], worlds: Sequence[str]
-          ) -> Dict[str, pathlib.Path]:
+          ) -> dict[str, pathlib.Path]:
     """The reference's node for each world, if some test has guests. beside:
     who builds the submission. GraderError."""
     if not any(test.guests for test in tests):

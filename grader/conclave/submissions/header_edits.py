@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import FrozenSet, List, Optional, Tuple
 
 from ..common import c_source
 from ..course.file_account import listed
@@ -19,17 +18,17 @@ _TYPES = re.compile(
 _MAX_LINES = 2000  # The comparison takes quadratic time.
 _MAX_QUOTED = 80   # characters
 
-_Lines = List[Tuple[int, str]]  # the number and the text of each
+_Lines = list[tuple[int, str]]  # the number and the text of each
 
 
 @dataclass(frozen=True)
 class HeaderEdit:
     remedy: str
-    names: FrozenSet[str]  # on the added, changed and removed lines
+    names: frozenset[str]  # on the added, changed and removed lines
     changes_includes: bool
 
 
-def compare(original: bytes, edited: bytes) -> Optional[HeaderEdit]:
+def compare(original: bytes, edited: bytes) -> HeaderEdit | None:
     """None if only comments and layout differ."""
     if original == edited:
         return None
@@ -83,7 +82,7 @@ def _code(content: bytes) -> _Lines:
     return lines
 
 
-def _tokens(lines: _Lines) -> List[str]:
+def _tokens(lines: _Lines) -> list[str]:
     return re.findall(r"\w+|\S", " ".join(text for _, text in lines))
 
 

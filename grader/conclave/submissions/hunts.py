@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Dict, Sequence
+from typing import Sequence
 
 from ..course.discover import Course
 from .stage_files import BadFile, newest_first, read_regular
@@ -19,11 +19,11 @@ FOLDER = "12-hunt"
 _NAME = re.compile(r"(?P<part>\w+?)( ?\(\d+\)| - Copy| copy)*\.py\Z")
 
 
-def take(folder: pathlib.Path, parts: Sequence[str]) -> Dict[str, bytes]:
+def take(folder: pathlib.Path, parts: Sequence[str]) -> dict[str, bytes]:
     """What counts of a submission's folder, or of the one within it that is
     this lab's. Of several copies the first by newest_first."""
     inner = folder / FOLDER
-    found: Dict[str, bytes] = {}
+    found: dict[str, bytes] = {}
     for path in sorted((inner if inner.is_dir() else folder).glob("*.py"),
                        key=lambda path: newest_first(path.name[:-2] + "c")):
         name = _NAME.fullmatch(path.name)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import pathlib
 import re
-from typing import Dict, Optional
 
 from ..course import released, kit
 from ..course.spec import Lab
@@ -16,7 +15,7 @@ TOLD = "KIT"  # "kit NUMBER": the package that packed the submission
 
 
 def headers(root: pathlib.Path, lab: Lab, folder: pathlib.Path
-            ) -> Dict[str, bytes]:
+            ) -> dict[str, bytes]:
     """Those that the kit fixes of a lab. One that lies in the stage's folder
     as any kit had it is as it should be. A header of the student's own design
     is not fixed, whatever its name."""
@@ -38,7 +37,7 @@ def was_released(name: str, content: bytes) -> bool:
     return any(f"/{line}".endswith(end) for line in released.lines("headers"))
 
 
-def package_kit(folder: pathlib.Path) -> Optional[str]:
+def package_kit(folder: pathlib.Path) -> str | None:
     """The kit whose rules a student's package had, if the submission in
     `folder` says so. It is only a reason for a warning."""
     text = b"\n".join(_read_or_none(folder / name) or b""

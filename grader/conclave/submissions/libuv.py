@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 from pathlib import Path
-from typing import Iterable, Mapping, Set
+from typing import Iterable, Mapping
 
 from basics.sources import text_or_empty, glob
 
@@ -46,10 +46,10 @@ def require(build: Path, reason: str) -> None:
 
 
 def host_names_in(labs: Iterable[Mapping[str, bytes]], root: Path,
-                  built: Path) -> Set[str]:
+                  built: Path) -> set[str]:
     """The names of the libuv host that occur in the files of these labs.
     `sim check` needs the host's objects to refuse their use."""
-    used: Set[str] = set()
+    used: set[str] = set()
     for files in labs:
         for source in files.values():
             code = c_source.without_comments(source.decode(errors="replace"))
@@ -57,7 +57,7 @@ def host_names_in(labs: Iterable[Mapping[str, bytes]], root: Path,
     return used & _host_names(root, built)
 
 
-def _host_names(root: Path, built: Path) -> Set[str]:
+def _host_names(root: Path, built: Path) -> set[str]:
     """Cached by content: reading the host's source takes longer than a
     test."""
     cache = str(built / "host-names.json")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pathlib
 import re
-from typing import IO, Mapping, Optional
+from typing import IO, Mapping
 
 from ..common import surroundings
 from ..common.failure import GraderError
@@ -51,7 +51,7 @@ def blame(failed: str, text: str, root: pathlib.Path, paths: Mapping[str, str]
     refused = [one for one in refusals.all_of(text) if one.file[0]]
     if refused and not errors:
         return NotBuilt(f"{'/'.join(refused[0].file)} {refused[0].text}", text)
-    linked: Optional["re.Match[str]"] = _LINK_ERROR.search(text)
+    linked: "re.Match[str]" | None = _LINK_ERROR.search(text)
     if linked is not None and not errors:
         return NotBuilt(f"it does not link: {linked['text']}", text)
     return GraderError(f"the kit does not build{surroundings.settings()} "

@@ -7,7 +7,7 @@ import os
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import Sequence, Tuple
+from typing import Sequence
 
 from . import c_definitions, refusals
 from .build import Builder, Recipe
@@ -31,7 +31,7 @@ class MemcheckBuild:
     recipe: Recipe
     simulator: pathlib.Path  # the plain one
 
-    def make(self, tool: str) -> Tuple[pathlib.Path, pathlib.Path]:
+    def make(self, tool: str) -> tuple[pathlib.Path, pathlib.Path]:
         """The simulator and the node for ASAN or VALGRIND. Unavailable."""
         target = f"memcheck-{self.recipe.lab}"
         out = self.recipe.out.with_name(f"{self.recipe.out.name}.{tool}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 import os
 import pathlib
-from typing import Container, Dict, Iterator, List, NamedTuple, Sequence
+from typing import Container, Iterator, NamedTuple, Sequence
 
 from basics import manifest, sources
 from basics.lab_names import name_of
@@ -21,9 +21,9 @@ _ENDINGS = (".md", ".txt", ".pdf", ".doc", ".docx", ".odt", ".rtf", ".tex",
 
 
 class Packed(NamedTuple):
-    files: Dict[str, bytes]  # by their paths below labs/
-    warnings: List[str]
-    notes: List[str]
+    files: dict[str, bytes]  # by their paths below labs/
+    warnings: list[str]
+    notes: list[str]
 
 
 def collect(root: pathlib.Path, labs: Sequence[str], started: Container[str]
@@ -87,9 +87,9 @@ def _files(directory: pathlib.Path) -> Iterator[pathlib.Path]:
                 yield pathlib.Path(where, name)
 
 
-def _due(plan: CourseFile, lab: str) -> List[str]:
+def _due(plan: CourseFile, lab: str) -> list[str]:
     """The patterns of a lab's deadlines, up to the next one."""
-    found: List[str] = []
+    found: list[str] = []
     for section in plan.sections_of(lab):
         found += section.documents
         try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pathlib
 import shlex
-from typing import List, NamedTuple
+from typing import NamedTuple
 
 from basics.sources import is_source, is_stray
 
@@ -21,7 +21,7 @@ class Cause(NamedTuple):
     is_forbidden: bool = False
 
 
-def in_subdirectories(directory: pathlib.Path) -> List[str]:
+def in_subdirectories(directory: pathlib.Path) -> list[str]:
     """The relative paths of the sources in a lab's subdirectories. No link is
     followed."""
     found = []

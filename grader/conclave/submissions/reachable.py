@@ -7,7 +7,7 @@ file lacks. Names are compared as words, so a file in doubt counts as reached.
 from __future__ import annotations
 
 import re
-from typing import Iterable, Mapping, Set
+from typing import Iterable, Mapping
 
 from ..common import c_source
 from . import c_definitions
@@ -16,7 +16,7 @@ from .calls import File
 Labs = Mapping[str, Mapping[str, bytes]]  # "1-rpc" -> its files, by name
 
 
-def exported(labs: Labs, file: File) -> Set[str]:
+def exported(labs: Labs, file: File) -> set[str]:
     """The names that a C file defines for other files."""
     files, names = labs.get(file[0], {}), set()
     for part in c_definitions.included_by(files, file[1]):
@@ -26,10 +26,10 @@ def exported(labs: Labs, file: File) -> Set[str]:
     return names
 
 
-def mentioned(labs: Labs, files: Iterable[File]) -> Set[str]:
+def mentioned(labs: Labs, files: Iterable[File]) -> set[str]:
     """The words in the code of these C files, and of what they include,
     without each file's static names."""
-    words: Set[str] = set()
+    words: set[str] = set()
     for lab, name in files:
         definitions = c_definitions.in_source(labs[lab][name])
         private = {word for word in definitions if definitions[word].is_static}
@@ -39,16 +39,16 @@ def mentioned(labs: Labs, files: Iterable[File]) -> Set[str]:
 
 
 def reached(labs: Labs, originals: Mapping[str, bytes],
-            left_out: Set[File]) -> Set[File]:
+            left_out: set[File]) -> set[File]:
     """The C files that the kit knows or refers to, and all files that those
     refer to. `originals` are the kit's skeletons and headers."""
     waiting = {(lab, name) for lab, files in labs.items() for name in files
                if name.endswith(".c") and (lab, name) not in left_out}
-    words: Set[str] = set()
+    words: set[str] = set()
     for path, content in originals.items():
         if path.partition("/")[0] in labs:
             words |= _words(content)
-    found: Set[File] = set()
+    found: set[File] = set()
     while True:
         new = {file for file in waiting - found
                if "/".join(file) in originals or exported(labs, file) & words}
@@ -58,6 +58,6 @@ def reached(labs: Labs, originals: Mapping[str, bytes],
         words |= mentioned(labs, new)
 
 
-def _words(content: bytes) -> Set[str]:
+def _words(content: bytes) -> set[str]:
     text = c_source.without_comments(content.decode(errors="replace"))
     return set(re.findall(r"\w+", text))

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import enum
 import re
-from typing import List, NamedTuple, Tuple
+from typing import NamedTuple
 
 _LINE = re.compile(
     r"^(?P<file>\S+?)(?:\.o)? (?P<text>.*) "
@@ -32,13 +32,13 @@ class Refusal(NamedTuple):
         return self.text.partition(": ")[2]
 
     @property
-    def file(self) -> Tuple[str, str]:
+    def file(self) -> tuple[str, str]:
         """("1-rpc", "retry.c"), or ("", "") for an object of the kit."""
         found = _OF_STAGE.fullmatch(self.object)
         return (found[1], found[2]) if found else ("", "")
 
 
-def all_of(output: str) -> List[Refusal]:
+def all_of(output: str) -> list[Refusal]:
     kinds = {kind.value: kind for kind in Kind}
     return [Refusal(line["file"], kinds[line["kind"]], line["name"] or "",
                     line["text"])

@@ -5,14 +5,14 @@ from __future__ import annotations
 
 import pathlib
 import shlex
-from typing import List, Sequence
+from typing import Sequence
 
 from basics import lab_names, sources
 
 from . import begun
 
 
-def _edited(root: pathlib.Path, submission: pathlib.Path) -> List[str]:
+def _edited(root: pathlib.Path, submission: pathlib.Path) -> list[str]:
     """The labs with work that running `submission` leaves out."""
     if submission.resolve() != root / "solution":
         return []
@@ -26,7 +26,7 @@ def _listed(folders: Sequence[str]) -> str:
 
 
 def after_score(root: pathlib.Path, submission: pathlib.Path,
-                names: Sequence[str], stages: Sequence[str]) -> List[str]:
+                names: Sequence[str], stages: Sequence[str]) -> list[str]:
     """The note for a grade of the command line's `names`, whose nodes consist
     of the labs in `stages`."""
     folders = _edited(root, submission)
@@ -39,7 +39,7 @@ def after_score(root: pathlib.Path, submission: pathlib.Path,
             + shlex.join(["grader/grade", *wanted])]
 
 
-def before_grade(root: pathlib.Path, submission: pathlib.Path) -> List[str]:
+def before_grade(root: pathlib.Path, submission: pathlib.Path) -> list[str]:
     folders = _edited(root, submission)
     if not folders:
         return []
@@ -48,7 +48,7 @@ def before_grade(root: pathlib.Path, submission: pathlib.Path) -> List[str]:
             "To grade those, run: make grade SUBMISSION=labs"]
 
 
-def before_run(root: pathlib.Path, submission: pathlib.Path) -> List[str]:
+def before_run(root: pathlib.Path, submission: pathlib.Path) -> list[str]:
     """The note for a make target that takes SUBMISSION."""
     folders = _edited(root, submission)
     if not folders:

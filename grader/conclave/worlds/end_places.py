@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import re
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 _DID = ("at ", "freed at ", "allocated at ")  # what was done at a place
 # A file in a lab's folder.
@@ -14,7 +14,7 @@ _STUDENTS = re.compile(r"\b\d+-\w+/[^/ ]+:\d+ \(")
 _FRAME = re.compile(r"at (\S+:\d+) \((\w+)\)")
 
 
-def places(lines: Sequence[str]) -> List[str]:
+def places(lines: Sequence[str]) -> list[str]:
     """The student's frame of each backtrace, or else the kit's."""
     chosen = []
     for did in _DID:
@@ -28,7 +28,7 @@ def places(lines: Sequence[str]) -> List[str]:
     return chosen
 
 
-def only_place(lines: Sequence[str]) -> Tuple[str, ...]:
+def only_place(lines: Sequence[str]) -> tuple[str, ...]:
     """The frame, its FILE:LINE and its function, if there is just one."""
     frame = _FRAME.fullmatch("; ".join(places(lines)))
     return frame.group(0, 1, 2) if frame else ()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import Collection, Dict, Optional, Sequence, Set, Tuple
+from typing import Collection, Sequence
 
 from ..common.defects import Defect
 from ..common.failure import Failure
@@ -23,11 +23,11 @@ class Flood:
 
     def __init__(self, scripted: Collection[int]):
         self._scripted = scripted
-        self._requests: Dict[Tuple[int, int], Frame] = {}  # latest by link
-        self._answered: Set[Tuple[int, int]] = set()       # since that request
+        self._requests: dict[tuple[int, int], Frame] = {}  # latest by link
+        self._answered: set[tuple[int, int]] = set()       # since that request
         self._repeats = 0
 
-    def check(self, frames: Sequence[Frame]) -> Optional[Failure]:
+    def check(self, frames: Sequence[Frame]) -> Failure | None:
         """Call it for each new frame. Each limit is reported once."""
         if len(frames) == MAX_FRAMES:
             return _too_many(frames[-_SAMPLE_FRAMES:])

@@ -4,13 +4,13 @@ waiting. grader/sim/world/long_upcall.h describes both settings."""
 from __future__ import annotations
 
 import contextlib
-from typing import Any, Dict, Iterator, Optional, Sequence
+from typing import Any, Iterator, Sequence
 
 from ..processes import process
 
 NOTICE_VARIABLE = "CONCLAVE_LOOP_FD"
 
-notice_fd: Optional[int] = None  # Only a worker of `make learn` has one.
+notice_fd: int | None = None  # Only a worker of `make learn` has one.
 takes_turns = False
 
 
@@ -25,7 +25,7 @@ def taking_turns(is_wanted: bool) -> Iterator[None]:
         takes_turns = False
 
 
-def popen_options(command: Sequence[str]) -> Dict[str, Any]:
+def popen_options(command: Sequence[str]) -> dict[str, Any]:
     """For a simulator that runs trusted nodes in its own process."""
     variables, descriptors = {}, []
     if notice_fd is not None:

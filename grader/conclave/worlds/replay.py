@@ -14,7 +14,7 @@ import signal
 import subprocess
 import tempfile
 from dataclasses import dataclass
-from typing import Any, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Mapping, NamedTuple, Sequence
 
 from ..common.failure import GraderError
 from ..processes import process, reaper
@@ -77,7 +77,7 @@ class Found(NamedTuple):
     last: int
     hash: str
 
-    def decisive(self, over_us: int, has_waited: bool) -> Tuple[int, Reason]:
+    def decisive(self, over_us: int, has_waited: bool) -> tuple[int, Reason]:
         """The upcall that decided a test which failed at `over_us`."""
         if self.wrong:
             return self.wrong, Reason.WRONG
@@ -95,11 +95,11 @@ class Replay:
     """One run of a test. It has either a script or a plan."""
 
     test: str
-    simulator: Tuple[str, ...]  # the program and its options
+    simulator: tuple[str, ...]  # the program and its options
     rule: str = ""              # the id of the rule that the run violated
-    script: Optional[Script] = None
-    plan: Tuple[str, ...] = ()  # arguments of `sim explore`, with the seed
-    schedule: Optional[pathlib.Path] = None  # the shrunk faults of that seed
+    script: Script | None = None
+    plan: tuple[str, ...] = ()  # arguments of `sim explore`, with the seed
+    schedule: pathlib.Path | None = None  # the shrunk faults of that seed
 
     @property
     def trace_hash(self) -> str:
@@ -112,14 +112,14 @@ class Replay:
         return self.script.steps if self.script else _SEED_STEPS
 
     @property
-    def arguments(self) -> List[str]:
+    def arguments(self) -> list[str]:
         """The run, as `sim replay` and `sim cover` read it."""
         if self.script:
             return [f"script={self.script.path}", f"rule={self.rule}"]
         schedule = [f"schedule={self.schedule}"] if self.schedule else []
         return [*self.plan, *schedule]
 
-    def command(self, node: pathlib.Path, *options: str) -> List[str]:
+    def command(self, node: pathlib.Path, *options: str) -> list[str]:
         """grader/sim/commands/replay.h lists the options."""
         rule = [] if self.script else [f"rule={self.rule}"]
         return [*self.simulator, "replay", str(node), *self.arguments, *rule,
@@ -138,7 +138,7 @@ class Replay:
 
 
 def run(command: Sequence[str], input_text: str = "", *,
-        checker: Optional[Mapping[str, str]] = None, limit_s: float = LIMIT_S,
+        checker: Mapping[str, str] | None = None, limit_s: float = LIMIT_S,
         file_bytes: int = MAX_OUTPUT_BYTES) -> Output:
     """Runs the simulator within limits. Raises GraderError if it cannot start.
 

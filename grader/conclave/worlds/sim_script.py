@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import pathlib
 from dataclasses import dataclass
-from typing import Optional, Sequence
+from typing import Sequence
 
 from .sim_process import HASH, TELLING
 from .sim_words import Schedule
@@ -62,7 +62,7 @@ def save_schedule(path: pathlib.Path, schedule: Schedule) -> None:
         path.unlink(missing_ok=True)
 
 
-def load(path: pathlib.Path, test: str) -> Optional[Script]:
+def load(path: pathlib.Path, test: str) -> Script | None:
     """None if the test did not run in the simulator."""
     try:
         with path.open() as file:
@@ -74,7 +74,7 @@ def load(path: pathlib.Path, test: str) -> Optional[Script]:
 
 
 def find(folder: pathlib.Path, test: str, stack: str, seeds: Sequence[int]
-         ) -> Optional[Script]:
+         ) -> Script | None:
     """The script of the first of these seeds that has one. A test with several
     seeds saves its first one and those that fail."""
     scripts = (load(path_of(folder, test, stack, seed), test)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import collections
 import difflib
 import re
-from typing import Dict, Iterator, List, NamedTuple, Sequence
+from typing import Iterator, NamedTuple, Sequence
 
 from authoring.c_edits import words
 from conclave.common import c_source
@@ -30,14 +30,14 @@ def _matcher(old: Sequence[str], new: Sequence[str]
     return difflib.SequenceMatcher(None, old, new, autojunk=False)
 
 
-def _edits(old: Sequence[str], new: Sequence[str]) -> List[_Edit]:
+def _edits(old: Sequence[str], new: Sequence[str]) -> list[_Edit]:
     return [_Edit(start, end, new[first:last])
             for kind, start, end, first, last
             in _matcher(old, new).get_opcodes() if kind != "equal"]
 
 
-def _applied(old: Sequence[str], edits: Sequence[_Edit]) -> List[str]:
-    result: List[str] = []
+def _applied(old: Sequence[str], edits: Sequence[_Edit]) -> list[str]:
+    result: list[str] = []
     at = 0
     for edit in sorted(edits, key=lambda one: one[:2]):
         if edit.start < at:
@@ -47,11 +47,11 @@ def _applied(old: Sequence[str], edits: Sequence[_Edit]) -> List[str]:
     return [*result, *old[at:]]
 
 
-def renames(old: str, new: str) -> Dict[str, str]:
+def renames(old: str, new: str) -> dict[str, str]:
     """Maps each identifier that is gone to the one that replaced it."""
     lines = [c_source.without_comments(one).split("\n") for one in (old, new)]
     before, after = (collections.Counter(words(one)) for one in (old, new))
-    pairs: Dict[str, str] = {}
+    pairs: dict[str, str] = {}
     changes = _edits(*lines)
     removed = [line for one in changes for line in lines[0][one.start:one.end]]
     added = [line for one in changes for line in one.new]
@@ -66,11 +66,11 @@ def renames(old: str, new: str) -> Dict[str, str]:
     return pairs
 
 
-def renamed(text: str, names: Dict[str, str]) -> str:
+def renamed(text: str, names: dict[str, str]) -> str:
     return _WORD.sub(lambda word: names.get(word[0], word[0]), text)
 
 
-def renamed_code(source: str, names: Dict[str, str]) -> str:
+def renamed_code(source: str, names: dict[str, str]) -> str:
     """Leaves comments and strings alone, where a name may be a plain word."""
     tokens = c_source.tokens_in(source.replace("#", "@"))
     spans = {one.span() for one in tokens}
@@ -110,7 +110,7 @@ class _Versions:
                 self._found[at] = places[0]
 
     def carried(self, edits: Sequence[_Edit]) -> Iterator[_Edit]:
-        regions: List[List[_Edit]] = []
+        regions: list[list[_Edit]] = []
         for edit in edits:
             lines = range(edit.start, edit.end) or (edit.start - 1, edit.start)
             places = [self._found.get(at) for at in lines]

@@ -11,12 +11,12 @@ from __future__ import annotations
 
 import datetime
 import pathlib
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 ABSENT = ("Nobody, Nora", "Nemo, Ned")
 FIRST = datetime.datetime(2026, 10, 23, 20, 0)  # clocks change in that week
 STEP = datetime.timedelta(hours=2)
-Person = Tuple[int, str, str]  # number, name, and when, if at all
+Person = tuple[int, str, str]  # number, name, and when, if at all
 
 
 def _moodle(people: Sequence[Person]) -> str:
@@ -53,7 +53,7 @@ def _roster(people: Sequence[Person]) -> str:
 
 def write(path: pathlib.Path, platform: str, students: Sequence[str]) -> None:
     """The file, in the form that the platform has."""
-    people: List[Person] = [
+    people: list[Person] = [
         (number, name, (FIRST + STEP * at).isoformat()) for at, (number, name)
         in enumerate(enumerate(students, 4711))]
     people += [(9000 + at, name, "") for at, name in enumerate(ABSENT)]

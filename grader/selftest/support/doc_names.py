@@ -12,7 +12,7 @@ import fnmatch
 import pathlib
 import re
 import shlex
-from typing import Iterator, List, Set
+from typing import Iterator
 
 from conclave.command.names import choose
 from conclave.command.options import UsageError
@@ -46,7 +46,7 @@ class Names:
     def __init__(self, root: pathlib.Path = ROOT):
         self._root = root
         names = files(root)
-        self._paths: Set[str] = set(names)
+        self._paths: set[str] = set(names)
         for name in names:
             self._paths |= {one.as_posix()
                             for one in pathlib.PurePosixPath(name).parents}
@@ -68,7 +68,7 @@ class Names:
         self._labs = [course.lab.name for course in self.courses]
         self.targets = self._targets()
 
-    def _targets(self) -> Set[str]:
+    def _targets(self) -> set[str]:
         found = set(re.findall(r"^([a-z][\w.-]*):(?!=)", self._make,
                                re.MULTILINE))
         for line in re.findall(r"^\.PHONY:((?:.*\\\n)*.*)", self._make,
@@ -144,7 +144,7 @@ class Names:
         if not self.has_variable(name):
             yield f"nothing reads {name}="
 
-    def _make_words(self, words: List[str]) -> Iterator[str]:
+    def _make_words(self, words: list[str]) -> Iterator[str]:
         target = words[0] if words else ""
         for word in words:
             name, is_set, value = word.partition("=")
@@ -157,7 +157,7 @@ class Names:
             if name == "ARGS" and target == "grade":
                 yield from self._own_words("grader/grade", shlex.split(value))
 
-    def _own_words(self, program: str, words: List[str]) -> Iterator[str]:
+    def _own_words(self, program: str, words: list[str]) -> Iterator[str]:
         if not (self._root / program).is_file():
             yield f"there is no program {program}"
             return
@@ -173,7 +173,7 @@ class Names:
         if program == "grader/grade":
             yield from self._labs_of(words)
 
-    def _labs_of(self, words: List[str]) -> Iterator[str]:
+    def _labs_of(self, words: list[str]) -> Iterator[str]:
         """Those that a grade names come first."""
         for word in words:
             if word.startswith("-"):

@@ -16,7 +16,7 @@ import os
 import pathlib
 import re
 import tokenize
-from typing import Iterator, List, NamedTuple, Set
+from typing import Iterator, NamedTuple
 
 # What begins a command: a program of ours, or one that people have.
 PROGRAMS = ("make", "redis-cli", "git", "head", "printf", "mkdir", "unzip",
@@ -45,7 +45,7 @@ class Text(NamedTuple):
         return f"{self.file}:{self.line + self.text.count(chr(10), 0, offset)}"
 
 
-def files(root: pathlib.Path) -> List[str]:
+def files(root: pathlib.Path) -> list[str]:
     """All there is, but for what is made and what git does not know."""
     found = []
     for folder, folders, names in os.walk(root):
@@ -55,12 +55,12 @@ def files(root: pathlib.Path) -> List[str]:
     return found
 
 
-def pages(root: pathlib.Path) -> List[pathlib.Path]:
+def pages(root: pathlib.Path) -> list[pathlib.Path]:
     """What people read."""
     return [root / name for name in files(root) if name.endswith(".md")]
 
 
-def anchors(page: pathlib.Path) -> Set[str]:
+def anchors(page: pathlib.Path) -> set[str]:
     """A page's headings as GitHub links to them, and its own anchors."""
     text = page.read_text(encoding="utf-8")
     headings = re.findall(r"^#+ (.*)$", re.sub(
@@ -70,7 +70,7 @@ def anchors(page: pathlib.Path) -> Set[str]:
             for line in headings} | explicit
 
 
-def commands(root: pathlib.Path, page: pathlib.Path) -> List[Text]:
+def commands(root: pathlib.Path, page: pathlib.Path) -> list[Text]:
     """Each command of a page, in its order."""
     text = page.read_text(encoding="utf-8")
     name = page.relative_to(root).as_posix()

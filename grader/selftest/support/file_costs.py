@@ -15,7 +15,7 @@ import re
 import statistics
 import sys
 import time
-from typing import Dict, List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 SELFTEST = pathlib.Path(__file__).resolve().parents[1]
 RECORD = SELFTEST.parents[1] / (os.environ.get("BUILD") or "build") \
@@ -53,11 +53,11 @@ def slowness() -> float:
     return (time.process_time() - started_s) / YARDSTICK_S
 
 
-def recorded() -> Dict[str, float]:
+def recorded() -> dict[str, float]:
     return json.loads(RECORD.read_text()) if RECORD.exists() else {}
 
 
-def record(measured_s: Dict[str, float], slownesses: Sequence[float]) -> None:
+def record(measured_s: dict[str, float], slownesses: Sequence[float]) -> None:
     """Adds a run's CPU times, by file name, to those of earlier runs."""
     if measured_s:
         factor = statistics.median(slownesses)
@@ -66,7 +66,7 @@ def record(measured_s: Dict[str, float], slownesses: Sequence[float]) -> None:
         RECORD.write_text(json.dumps({**recorded(), **scaled}, indent=0))
 
 
-def notes(costs: Sequence[Cost]) -> List[str]:
+def notes(costs: Sequence[Cost]) -> list[str]:
     """A sentence for each file that exceeds its stated time by far more than
     the others do. A slow machine makes all files slow, and causes no note."""
     if len(costs) < MIN_COMPARED:

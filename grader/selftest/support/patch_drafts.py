@@ -14,7 +14,7 @@ import re
 import shutil
 import subprocess
 import tempfile
-from typing import Iterable, Optional
+from typing import Iterable
 
 from conclave.submissions.build import build_word
 
@@ -36,7 +36,7 @@ def with_markers(old: str, new: str, patched: str) -> str:
             stdout=subprocess.PIPE, encoding="utf-8").stdout
 
 
-def _read(path: pathlib.Path) -> Optional[str]:
+def _read(path: pathlib.Path) -> str | None:
     return path.read_text(encoding="utf-8") if path.exists() else None
 
 
@@ -56,7 +56,7 @@ class Drafts:
     def path(self, patch: str, file: str) -> pathlib.Path:
         return self._top / patch / pathlib.Path(file).name
 
-    def read(self, patch: str, file: str) -> Optional[str]:
+    def read(self, patch: str, file: str) -> str | None:
         """The draft, with the solution's edits since the previous run."""
         draft = _read(self._root / self.path(patch, file))
         previous, current = self.previous(file), _read(self._root / file)
@@ -70,7 +70,7 @@ class Drafts:
     def remove(self, patch: str) -> None:
         shutil.rmtree(self._root / self._top / patch, ignore_errors=True)
 
-    def previous(self, file: str) -> Optional[str]:
+    def previous(self, file: str) -> str | None:
         return _read(self._previous / file)
 
     def remember(self, files: Iterable[str]) -> None:

@@ -6,12 +6,12 @@ only the recorded frames, not the peer's state.
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterator, Sequence, Tuple
+from typing import Any, Iterator, Sequence
 
 from conclave.observed.frames import Frame, Method
 
-Fields = Dict[str, Any]
-Claims = Iterator[Tuple[bool, str]]
+Fields = dict[str, Any]
+Claims = Iterator[tuple[bool, str]]
 
 _LOWEST_OUTCOME, _MAX_TEXT_BYTES, _MAX_ENTRIES = -6, 512, 1024
 
@@ -63,7 +63,7 @@ def _reply(frame: Frame, msg: Fields, asked: Fields, highest: int) -> Claims:
 
 
 def violations(frames: Sequence[Frame], peers: Sequence[int]
-               ) -> Iterator[Tuple[str, Frame]]:
+               ) -> Iterator[tuple[str, Frame]]:
     """Each violated requirement, with the frame of a peer that violates it."""
     requests, highest = {}, 0
     for frame in frames:

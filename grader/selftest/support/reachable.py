@@ -12,15 +12,15 @@ as having voted for that term's leader.
 from __future__ import annotations
 
 import itertools
-from typing import Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Mapping, NamedTuple, Sequence
 
-Log = Tuple[int, ...]  # the terms of the entries
+Log = tuple[int, ...]  # the terms of the entries
 
 
 class Node(NamedTuple):
-    log: Optional[Log]  # None for a scripted peer that has not shown its log
+    log: Log | None  # None for a scripted peer that has not shown its log
     term: int
-    vote: Optional[int] = None
+    vote: int | None = None
     is_scripted: bool = False  # Its vote can be any.
 
 
@@ -32,15 +32,15 @@ def _before(log: Log, term: int) -> Log:
     return tuple(entry for entry in log if entry < term)
 
 
-def _rank(log: Log) -> Tuple[Log, int]:
+def _rank(log: Log) -> tuple[Log, int]:
     """Section 5.4.1: the last term, and then the length."""
     return log[-1:], len(log)
 
 
-def _leader_logs(nodes: Mapping[int, Node]) -> Dict[int, Log]:
+def _leader_logs(nodes: Mapping[int, Node]) -> dict[int, Log]:
     """What the leader of each term must have written, in the order of the
     terms."""
-    written: Dict[int, Log] = {}
+    written: dict[int, Log] = {}
     for node in nodes.values():
         log = node.log or ()
         for index, term in enumerate(log, 1):
@@ -50,11 +50,11 @@ def _leader_logs(nodes: Mapping[int, Node]) -> Dict[int, Log]:
 
 def _elections_supported(node: Node, led: Sequence[int],
                          written: Mapping[int, Log]
-                         ) -> Optional[Set[int]]:
+                         ) -> set[int] | None:
     """The terms in which a node's log lets it vote for the winner, if the node
     leads the terms `led`. None if it cannot both lead those and end with its
     log."""
-    logs: Dict[int, Log] = {0: ()}  # after each term that changes the log
+    logs: dict[int, Log] = {0: ()}  # after each term that changes the log
     for term in *led, node.term + 1:
         wanted = _before(written[term], term) if term in led else node.log
         held = logs[max(logs)]

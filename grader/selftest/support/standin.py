@@ -17,7 +17,7 @@ import subprocess
 import tempfile
 import unittest
 from dataclasses import dataclass, field
-from typing import Dict, Sequence, Tuple
+from typing import Sequence
 
 from paths import ROOT
 
@@ -69,11 +69,11 @@ class Machine:
     read_only: Sequence[pathlib.Path] = ()
     tmp: str = "mode=1777"      # how /tmp is mounted: noexec, size=1m, ...
     network: bool = True        # False: the loopback alone
-    env: Dict[str, str] = field(default_factory=dict)
+    env: dict[str, str] = field(default_factory=dict)
     used_s: float = 0.0         # of CPU time, by what has run there
 
     def run(self, words: Sequence[str], cwd: pathlib.Path
-            ) -> Tuple[int, str]:
+            ) -> tuple[int, str]:
         """Runs a program there: its exit status, and what it printed."""
         confine = pathlib.Path(cwd) / ".confine"
         shutil.copy2(CONFINE, confine)

@@ -12,7 +12,7 @@ import os
 import pathlib
 import resource
 import shutil
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Sequence
 from unittest import mock
 
 from authoring.c_edits import BadEdit, Files, words
@@ -37,7 +37,7 @@ def _cpu_seconds() -> float:
 
 class _Silent(Report):
     built_s = 0.0  # CPU time before the first test
-    grade: Optional[Grade] = None
+    grade: Grade | None = None
 
     def expect(self, *args: Any) -> None:
         self.built_s = _cpu_seconds()
@@ -47,7 +47,7 @@ class _Silent(Report):
         self.grade = located.grade
 
 
-def _grade(courses: List[discover.Course], args: Sequence[str],
+def _grade(courses: list[discover.Course], args: Sequence[str],
            path: pathlib.Path, limit_s: int) -> None:
     """Writes why each test failed, or one text if there is no verdict, and
     the build's CPU time. `limit_s`, unless 0, is each process's CPU limit."""
@@ -76,7 +76,7 @@ class Checker:
 
     def __init__(self, cuts: Tasks, work: pathlib.Path):
         self.cuts, self._work = cuts, work
-        self._options: List[str] = []
+        self._options: list[str] = []
         self._courses = discover.load_all(ROOT / "labs", [cuts.tasks[0].lab])
         *below, course = self._courses
         for folder in (one.lab.folder for one in below):
@@ -84,7 +84,7 @@ class Checker:
                             dirs_exist_ok=True)
         tests = [one for one in course.lab.with_checks(course.tests)
                  if SIM in one.worlds]
-        self.tests: Dict[str, List[Test]] = {one: [] for one in cuts.labels}
+        self.tests: dict[str, list[Test]] = {one: [] for one in cuts.labels}
         for test in tests:
             task = tasks.checked_by(cuts.lab, test.name, test.part)
             assert task is not None
@@ -105,11 +105,11 @@ class Checker:
         return other
 
     def failure(self, files: Files, tests: Sequence[Test],
-                also: Sequence[Test] = ()) -> Optional[str]:
+                also: Sequence[Test] = ()) -> str | None:
         """The first failure, as "TEST: reason". The tests in `also` share the
         grade, for a later call. Raises BadEdit if the code does not build."""
         path = self._work / digest([words(one) for one in files.values()])
-        known: Dict[str, str] = {}
+        known: dict[str, str] = {}
         with contextlib.suppress(OSError, ValueError):
             known = json.loads(path.read_text())
         keys = {one.name: self._keys[one.name] for one in tests}
@@ -126,14 +126,14 @@ class Checker:
             also = ()
             path.write_text(json.dumps(known))
 
-    def prevents_done(self, files: Files, label: str) -> Optional[str]:
+    def prevents_done(self, files: Files, label: str) -> str | None:
         """The first failure in a step's check, or else in an earlier one."""
         earlier = self.cuts.labels[:self.cuts.labels.index(label)]
         return self.failure(files, self.tests[label]) or self.failure(
             files, [test for one in earlier for test in self.tests[one]])
 
     def timed(self, files: Files, label: str, limit_s: int
-              ) -> Tuple[bool, float]:
+              ) -> tuple[bool, float]:
         """Runs a step's check as a student does, and kills a process that
         exceeds the limit. Returns whether the check fails, and its CPU seconds
         without the build. Raises BadEdit."""
@@ -141,7 +141,7 @@ class Checker:
         return any(found.values()), seconds
 
     def _run(self, files: Files, names: Sequence[str], options: Sequence[str],
-             limit_s: int = 0) -> Tuple[Dict[str, str], float]:
+             limit_s: int = 0) -> tuple[dict[str, str], float]:
         directory = self._work / "labs" / self.cuts.lab.name
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(parents=True)

@@ -30,7 +30,7 @@ import random
 import shutil
 import sys
 import tempfile
-from typing import Iterator, List, Optional, Sequence
+from typing import Iterator, Sequence
 
 import step_costs
 import step_mutants
@@ -104,13 +104,13 @@ class Commands:
             except BadEdit as error:
                 yield f"{one.name} does not fit step {one.step}: {error}"
 
-    def diff(self) -> List[str]:
+    def diff(self) -> list[str]:
         for step in self._steps:
             _say(f"=== {step.title} ({self._cuts.size(step.label)} lines)",
                  *self._cuts.diff(step.label), sep="\n")
         return []
 
-    def write(self) -> List[str]:
+    def write(self) -> list[str]:
         into = self._options.directory
         if into is None:
             return ["write needs a step and a directory"]
@@ -161,7 +161,7 @@ class Commands:
                   if step.code and self._is_named(step.label)]
         return step_costs.check(self._cuts, labels, self._options.official)
 
-    def guess(self) -> List[str]:
+    def guess(self) -> list[str]:
         bugs = step_mutants.seeded(self._cuts)
         random.Random(1).shuffle(bugs)
         for one in bugs[:self._options.sample]:
@@ -174,7 +174,7 @@ class Commands:
 
     def mutate(self) -> Iterator[str]:
         labels = [one.label for one in self._steps]
-        caught: List[Mutant] = []
+        caught: list[Mutant] = []
         chosen = [one for one in step_mutants.of_lab(self._cuts)
                   if one.step in labels and self._is_named(one.name)]
         for one in chosen:
@@ -244,7 +244,7 @@ class Commands:
         last = self._steps[-1].label if self._options.steps else ""
         return unsafe_bugs.check(self._cuts, last, self._options)
 
-    def record(self) -> List[str]:
+    def record(self) -> list[str]:
         courses = discover.load_all(ROOT / "labs", [self._cuts.tasks[0].lab])
         only = self._options.only.split(",") if self._options.only else ()
         always = [step.label for step in self._steps if self._options.steps]
@@ -258,7 +258,7 @@ def _positive(text: str) -> int:
     return int(text)
 
 
-def main(args: Optional[Sequence[str]] = None) -> int:
+def main(args: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(
         prog="grader/selftest/steps", description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter)

@@ -13,7 +13,7 @@ import contextlib
 import functools
 import pathlib
 import re
-from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import NamedTuple, Sequence
 
 from authoring import c_edits
 from authoring.c_edits import BadEdit, Files
@@ -27,7 +27,7 @@ class Mutant(NamedTuple):
     name: str
     step: str
     edits: Sequence[str]
-    bug: Optional[planted.Bug] = None  # None for a mistake
+    bug: planted.Bug | None = None  # None for a mistake
 
     def planted_in(self, cuts: Tasks, label: str) -> Files:
         """The code after a step, with the fault. Raises BadEdit."""
@@ -86,7 +86,7 @@ def with_diff(bug: planted.Bug, cuts: Tasks, files: Files) -> Files:
     return files
 
 
-def seeded(cuts: Tasks) -> List[Mutant]:
+def seeded(cuts: Tasks) -> list[Mutant]:
     """All bugs in the lab's own code, also those without a step."""
     directory = cuts.directory.parent / "bugs" / cuts.lab.name
     return [Mutant(bug.name, bug.step, bug.at_step, bug)
@@ -94,14 +94,14 @@ def seeded(cuts: Tasks) -> List[Mutant]:
             if bug.changes and not planted.is_below(bug)]
 
 
-def of_lab(cuts: Tasks) -> List[Mutant]:
+def of_lab(cuts: Tasks) -> list[Mutant]:
     """In the order of their steps. Raises BadEdit."""
     found = [one for one in seeded(cuts) if one.step]
     for one in found:
         assert one.bug is not None
         for label in {one.step, one.bug.revealed_by} - {"", *cuts.labels}:
             raise BadEdit(f"{one.name}.patch: there is no task {label}")
-    mistakes: Dict[Tuple[str, str], List[str]] = {}
+    mistakes: dict[tuple[str, str], list[str]] = {}
     for label, rule in rules_in(cuts.directory / "mistakes", cuts.labels):
         name, *edit = rule.split(None, 1)
         mistakes.setdefault((name, label), []).append("".join(edit))

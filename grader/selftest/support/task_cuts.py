@@ -11,7 +11,7 @@ import functools
 import re
 import shutil
 import subprocess
-from typing import Iterator, List, Set, Tuple
+from typing import Iterator
 
 from authoring import c_edits
 from authoring.c_edits import Item, functions_in, items
@@ -24,7 +24,7 @@ MAX_LINES = 40
 
 
 @functools.lru_cache(maxsize=None)
-def _lines(source: str) -> List[str]:
+def _lines(source: str) -> list[str]:
     """The lines of code, in the project's layout if clang-format is there."""
     text = re.sub(r"\s*\n", "\n", c_source.without_comments(source))
     if shutil.which("clang-format"):
@@ -37,11 +37,11 @@ def _lines(source: str) -> List[str]:
 class Tasks(Partial):
     """Also measures and checks the code of each task. Raises BadEdit."""
 
-    def _changes(self, label: str) -> List[Tuple[str, str, str]]:
+    def _changes(self, label: str) -> list[tuple[str, str, str]]:
         return [(file, old, new) for file, old in self.before(label).items()
                 if (new := self.after(label)[file]) != old]
 
-    def diff(self, label: str) -> List[str]:
+    def diff(self, label: str) -> list[str]:
         return [line for file, old, new in self._changes(label)
                 for line in difflib.unified_diff(
                     _lines(old), _lines(new), file, file, lineterm="")]
@@ -58,7 +58,7 @@ class Tasks(Partial):
                     code_in(given)):
                 yield f"no task writes this in {file}: {' '.join(code)[:150]}"
         for task in self.tasks:
-            edited: Set[Tuple[str, str]] = set()
+            edited: set[tuple[str, str]] = set()
             for file, old, new in self._changes(task.label):
                 same = set(code_in(old)) & set(code_in(new))
                 others = set()
@@ -77,7 +77,7 @@ class Tasks(Partial):
             for _, name in sorted(set(task.code) - edited):
                 yield f"task {task.label} lists {name}, but does not change it"
 
-    def _with_helpers(self, file: str, text: str, name: str) -> Set[Item]:
+    def _with_helpers(self, file: str, text: str, name: str) -> set[Item]:
         given = functions_in(self._skeletons[file])
         return set(c_edits.reachable(
             [one for one in items(text) if name in one.names],
@@ -85,7 +85,7 @@ class Tasks(Partial):
 
     def undescribed(self) -> Iterator[str]:
         """Where a task needs a function that no screen has described yet."""
-        known: Set[str] = set()
+        known: set[str] = set()
         for task in self.tasks:
             # A name that answers the task's question is left to the hints.
             hinted = re.findall(r"`(\w+)",
@@ -107,8 +107,8 @@ class Tasks(Partial):
             if not task.optional:
                 known |= {*own, *missing}
 
-    def _new_calls(self, label: str) -> List[str]:
-        def calls(text: str) -> List[str]:
+    def _new_calls(self, label: str) -> list[str]:
+        def calls(text: str) -> list[str]:
             static = {name for name, one in functions_in(text).items()
                       if one.is_static}
             return [name for name in re.findall(

@@ -17,7 +17,7 @@ import struct
 import subprocess
 import sys
 import termios
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Sequence
 
 from authoring import c_edits, model
 from authoring.c_edits import Files, functions_in
@@ -28,7 +28,7 @@ from paths import ROOT
 from skeleton import make_skeleton
 from task_cuts import reference_tasks
 
-Labs = Dict[str, Files]  # by directory
+Labs = dict[str, Files]  # by directory
 ENVIRONMENT = {"TERM": "xterm", "NO_COLOR": "1", "CONCLAVE_REUSE": "0",
                "CONCLAVE_MEMORY_CHECKS": "0", "CONCLAVE_STEPS": "0",
                "CONCLAVE_SUSPECTS": "1"}
@@ -53,12 +53,12 @@ if opened:
 
 
 @functools.lru_cache(maxsize=None)
-def route() -> List[Step]:
+def route() -> list[Step]:
     itinerary = Itinerary(ROOT, course_file.CourseFile(), has_rounds=True)
     return [step for step in itinerary.steps if step.is_on_route]
 
 
-def way_to(step: Step) -> List[Step]:
+def way_to(step: Step) -> list[Step]:
     """The steps up to this one. An elective needs only the labs below it."""
     return [other for other in route()[:route().index(step) + 1]
             if other.folder in step.stack or not step.is_extra or step.chapter]
@@ -126,7 +126,7 @@ class Learner:
             shutil.rmtree(self.directory / state, ignore_errors=True)
 
     def record(self, passed: Sequence[Step], done: Sequence[Step] = (),
-               opened: Optional[Step] = None) -> None:
+               opened: Step | None = None) -> None:
         subprocess.run(
             [sys.executable, "-c", _RECORD], cwd=self.directory, check=True,
             env=self._environment, text=True, input=json.dumps([
@@ -140,7 +140,7 @@ class Learner:
         last = {step.lab: step for step in way[:-1]}
         self.record(way[:-1], sorted(last.values(), key=way.index), way[-1])
 
-    def run(self, *command: str, **variables: str) -> Tuple[int, str]:
+    def run(self, *command: str, **variables: str) -> tuple[int, str]:
         """The exit status, and what stays on a terminal of 100 by 40."""
         master, slave = os.openpty()
         fcntl.ioctl(slave, termios.TIOCSWINSZ,
@@ -160,7 +160,7 @@ class Learner:
         text = output.decode(errors="replace").replace("\r\n", "\n")
         return process.wait(), re.sub(r"(?m)^.*\r|\x1b\[[\d;]*[mK]", "", text)
 
-    def grade(self, *names: str) -> Tuple[str, Dict[str, Any]]:
+    def grade(self, *names: str) -> tuple[str, dict[str, Any]]:
         """The screen, and the JSON results."""
         path = self.directory / "build" / "result.json"
         path.parent.mkdir(exist_ok=True)

@@ -15,7 +15,7 @@ import pathlib
 import random
 import shutil
 import sys
-from typing import Dict, Iterator, List, Optional, Sequence
+from typing import Iterator, Sequence
 
 from authoring import c_edits
 from authoring.c_edits import BadEdit, Files
@@ -35,7 +35,7 @@ from paths import ROOT
 from step_mutants import with_diff
 from task_cuts import Tasks, reference_tasks
 
-Labs = Dict[str, Files]  # by the lab's directory
+Labs = dict[str, Files]  # by the lab's directory
 CONTROL = "without-a-bug"
 _SEED_BITS = 48  # as official.SecretSeeds derives them
 
@@ -44,7 +44,7 @@ def _last_required(cuts: Tasks) -> str:
     return [task.label for task in cuts.tasks if not task.optional][-1]
 
 
-def base_of(folder: str, last: str, submission: Optional[pathlib.Path]
+def base_of(folder: str, last: str, submission: pathlib.Path | None
             ) -> Files:
     """A lab of the submission. If it has none, the solution after the step
     `last`, or after the last required step."""
@@ -71,7 +71,7 @@ def with_bug(bug: Bug, base: Labs, unwritten: Sequence[str]) -> Labs:
 
 
 def withholding(trials: Sequence[Trial], first: Sequence[str], percent: int
-                ) -> Optional[TestResult]:
+                ) -> TestResult | None:
     """Runs tests until the share is withheld, and returns the deciding result.
     The tests in `first` run first, and then the safety tests."""
     results = {trial.name: blank(trial).but(status=PASSED, was_run=False)
@@ -103,7 +103,7 @@ class UnsafeHunt(hunt.Hunt):
     """A catch has the deciding result of each secret. It ends with an empty
     list if a secret kept the share, and has none if it does not compile."""
 
-    def __init__(self, courses: Sequence[Course], code: Dict[str, Labs],
+    def __init__(self, courses: Sequence[Course], code: dict[str, Labs],
                  secrets: int):
         super().__init__(ROOT, courses, argparse.Namespace(
             seed=1, first_seeds=1, world=SIM, seeds=None, processes=False,
@@ -168,14 +168,14 @@ def _has_escaped(catch: Catch) -> bool:
     return [] in catch.results
 
 
-def _deciding(catches: Sequence[Catch]) -> List[str]:
+def _deciding(catches: Sequence[Catch]) -> list[str]:
     names = set()
     for catch in catches:
         names.update(found[0]["name"] for found in catch.results if found)
     return sorted(names)
 
 
-def _chosen(folder: str, only: Optional[str]) -> List[Bug]:
+def _chosen(folder: str, only: str | None) -> list[Bug]:
     paths = sorted(ROOT.glob(f"solution/bugs/{folder}/*.patch"))
     unsafe = {bug.name: bug for bug in map(planted.load, paths)
               if bug.harm == planted.UNSAFE and bug.changes}

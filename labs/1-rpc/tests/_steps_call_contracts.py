@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from typing import List
 
 from conclave import Cluster, Frame
 
@@ -17,7 +16,7 @@ from .words import (FAILED, LONG_MS, MAX_BODY, MAX_ERROR, REFUSED, Seat,
 _ECHO = "RPC.CALL", 2, "echo", "x"
 
 
-async def _sent(c: Cluster, kind: str) -> List[Frame]:
+async def _sent(c: Cluster, kind: str) -> list[Frame]:
     """Returns the frames of one type that node 1 has sent."""
     await c.sleep(SLACK_MS)
     return [frame for frame in c.frames

@@ -6,7 +6,7 @@ tells by itself which of them were executed, and how often.
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Sequence
 
 from conclave import Cluster, difference
 
@@ -16,10 +16,10 @@ from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin, begin_all,
                     served, short)
 
 MOST_ADDS = 30                # with two bits each, in a reply of 63
-Operation = Tuple[int, int]   # a client and its sequence
+Operation = tuple[int, int]   # a client and its sequence
 
 # Of each add, by its digit: its name, and what it found; None: nobody knows.
-Told = Dict[int, Tuple[str, Optional[int]]]
+Told = dict[int, tuple[str, int | None]]
 
 
 def check_adds(c: Cluster, told: Told, total: int) -> None:
@@ -215,9 +215,9 @@ class Clients:
         self.c, self.seat = c, seat
         self.latest = {7: 1, 8: 1}   # client -> sequence
         # What each operation is; who asked for it; who must be answered.
-        self.operations: Dict[Operation, Tuple[Any, Dict[str, int]]] = {}
-        self.asked: Dict[int, Operation] = {}   # by call id
-        self.waits: List[Tuple[int, Any]] = []  # call ids and their streams
+        self.operations: dict[Operation, tuple[Any, dict[str, int]]] = {}
+        self.asked: dict[int, Operation] = {}   # by call id
+        self.waits: list[tuple[int, Any]] = []  # call ids and their streams
 
     async def ask(self, operation: Operation, stream: Any, **more: int) -> int:
         """One request; what an operation does is drawn when it is new."""
@@ -280,7 +280,7 @@ async def two_clients(c):
                 expected=f"sequence {sequence} of client {client} receives "
                          "its reply")
     await c.settle()
-    told: Dict[Operation, Dict[str, Any]] = {}
+    told: dict[Operation, dict[str, Any]] = {}
     for frame in c.frames:
         reply = fields(c, frame) if frame.type == "REPLY" else {}
         if reply.get("outcome") == 0:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, List, Optional, Sequence
+from typing import Any, Sequence
 
 from conclave import TYPES, Cluster, encode_frame, frames_text, test
 
@@ -28,8 +28,8 @@ def _named(results: Any) -> str:
         else short(results)
 
 
-async def check_read(c: Cluster, chunks: Sequence[bytes], wanted: List[Any],
-                     what: str, hint: Optional[str] = None) -> None:
+async def check_read(c: Cluster, chunks: Sequence[bytes], wanted: list[Any],
+                     what: str, hint: str | None = None) -> None:
     """Passes chunks to frame_next, and compares the results."""
     found = await c.cmd(1, "FRAME.READ", *chunks)
     c.check(found == wanted, observed=f"frame_next returned {_named(found)}",
@@ -58,7 +58,7 @@ async def frame_codec(c: Cluster) -> None:
     """The test calls frame_put_header and frame_next directly, without a
     network. Three frames are decoded from chunks of several sizes, and invalid
     headers are rejected."""
-    frames: List[Any] = [
+    frames: list[Any] = [
         [1, 32, MANY + c.rng.randint(1, 99), b"hello"],
         [4, 0, c.rng.randint(1, 99), b""],
         [2, c.rng.randint(256, 999), 7, b"bye" * c.rng.randint(1, 3)]]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Dict, List
 
 from conclave import TOLERANCE_MS, Cluster
 
@@ -19,7 +18,7 @@ async def check_every_bound(c: Cluster, seat: Seat) -> None:
     close to 0 and to that bound, and must not exceed it."""
     await begin_all(c, 1, [("RPC.CALL", 2, "echo", f"call {number}", "ATTEMPT",
                             LONG_MS) for number in range(CALLS)])
-    times_ms: Dict[bytes, List[float]] = {}
+    times_ms: dict[bytes, list[float]] = {}
     for _ in range(CALLS * (len(BOUNDS_MS) + 1)):
         request = await seat.asked()
         attempts = times_ms.setdefault(fields(c, request)["body"], [])
@@ -28,7 +27,7 @@ async def check_every_bound(c: Cluster, seat: Seat) -> None:
             await seat.answer(request, outcome=REFUSED, text="busy")
         else:
             await seat.answer(request, body=b"")
-    pauses_ms: Dict[int, List[float]] = {}
+    pauses_ms: dict[int, list[float]] = {}
     for attempts in times_ms.values():
         for bound_ms, start, end in zip(BOUNDS_MS, attempts, attempts[1:]):
             pauses_ms.setdefault(bound_ms, []).append(end - start)

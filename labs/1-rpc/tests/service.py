@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, List
+from typing import Any
 
 from conclave import Cluster, Method
 
@@ -16,14 +16,14 @@ from .words import (CALM, FAILED, LONG_MS, REFUSED, SERVICE, Seat,
 VITAL = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT)
 
 
-async def ask_vital(seat: Seat) -> List[int]:
+async def ask_vital(seat: Seat) -> list[int]:
     """Sends a request of each method that is never refused: the call ids."""
     senders = "candidate", "leader", "leader"
     return [await seat.ask(method, **{sender: seat.id})
             for method, sender in zip(VITAL, senders)]
 
 
-async def check_vital(c: Cluster, seat: Seat, calls: List[int],
+async def check_vital(c: Cluster, seat: Seat, calls: list[int],
                       when: str) -> None:
     """These requests were not refused."""
     for method, call in zip(VITAL, calls):

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import List, Optional, Sequence
+from typing import Sequence
 
 from conclave import (Call, Command, Event, FailedRun, History, Subject,
                       command_events, history_of)
@@ -47,7 +47,7 @@ def _outcome(call: Call) -> str:
     return f"{outcome} ({call.fate()})" if call.fate() else outcome
 
 
-def _write_events(run: FailedRun, last_number: int) -> List[Event]:
+def _write_events(run: FailedRun, last_number: int) -> list[Event]:
     """The compare-and-sets that propose a plan, and those that finish one, up
     to the one that writes map `last_number`."""
     events = []
@@ -85,7 +85,7 @@ def _write_events(run: FailedRun, last_number: int) -> List[Event]:
     return events
 
 
-def _map_history(run: FailedRun) -> Optional[History]:
+def _map_history(run: FailedRun) -> History | None:
     last_number = run.subject[1]
     writes = _write_events(run, last_number)
     events = writes + command_events(

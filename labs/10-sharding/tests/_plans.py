@@ -8,7 +8,7 @@ matter.
 from __future__ import annotations
 
 from collections import Counter
-from typing import AbstractSet, Any, Dict, List, Sequence
+from typing import AbstractSet, Any, Sequence
 
 from conclave import Cluster
 
@@ -28,9 +28,9 @@ def _fewest_moves(before: Sequence[int], groups: AbstractSet[int]) -> int:
     return len(before) - staying
 
 
-def _installs(c: Cluster, after_number: int) -> Dict[int, Dict[int, int]]:
+def _installs(c: Cluster, after_number: int) -> dict[int, dict[int, int]]:
     """By map number, the group that has installed each moving shard."""
-    found: Dict[int, Dict[int, int]] = {}
+    found: dict[int, dict[int, int]] = {}
     for group, _, step in steps(c):
         if step.act == INSTALL and step.number > after_number:
             found.setdefault(step.number, {})[step.shard] = group
@@ -52,7 +52,7 @@ def _check_plan(c: Cluster, what: str, before: Sequence[int],
             observed=f"it made {moves}, {change}")
 
 
-def _check_each_map(c: Cluster, first: List[Any]) -> None:
+def _check_each_map(c: Cluster, first: list[Any]) -> None:
     """Every map after `first`, a reply of SHARD MAP, is a whole change."""
     before = first[2::2]
     with c.hint("A controller can die after any map that it writes, and "
@@ -66,7 +66,7 @@ def _check_each_map(c: Cluster, first: List[Any]) -> None:
 
 
 async def _check_groups(c: Cluster, what: str,
-                        *allowed: AbstractSet[int]) -> List[Any]:
+                        *allowed: AbstractSet[int]) -> list[Any]:
     """The map is finished, and has one of these sets of groups. Returns it."""
     shard_map = await map_of(c, 5)
     placement = shard_map[2::2]

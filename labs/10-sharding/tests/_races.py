@@ -6,7 +6,7 @@ shard's next group must show the write exactly if it was acknowledged.
 
 from __future__ import annotations
 
-from typing import Any, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, NamedTuple, Sequence
 
 from conclave import Cluster, describe, encode_command, harm, subject_of
 
@@ -18,7 +18,7 @@ _HINT = ("If any command of a batch writes, check ownership when the entry is "
 
 
 class _State(NamedTuple):
-    value: Optional[bytes]
+    value: bytes | None
     has_ttl: bool = False
 
     def __str__(self) -> str:
@@ -30,7 +30,7 @@ class _State(NamedTuple):
 
 class _Write(NamedTuple):
     key: str
-    words: Tuple[Any, ...]
+    words: tuple[Any, ...]
     before: _State
     after: _State
 
@@ -39,7 +39,7 @@ _MISSING, _OLD, _NEW = _State(None), _State(b"5"), _State(b"6")
 _EXPIRING = _State(b"5", has_ttl=True)
 # A command, and its key before and after it. Together, the two tables have
 # every op of kv.h that changes a key, alone or in a guarded block.
-_Table = Sequence[Tuple[str, _State, _State]]
+_Table = Sequence[tuple[str, _State, _State]]
 _VALUE_WRITES: _Table = (
     ("SET {key} 6", _OLD, _NEW),
     ("SET {key} 6 GET", _OLD, _NEW),
@@ -58,7 +58,7 @@ _TTL_WRITES: _Table = (
     ("PERSIST {key}", _EXPIRING, _OLD))
 
 
-def _writes(shard: int, table: _Table) -> List[_Write]:
+def _writes(shard: int, table: _Table) -> list[_Write]:
     """Gives each write of a table a key of its own."""
     writes = []
     for number, (template, before, after) in enumerate(table):
@@ -70,14 +70,14 @@ def _writes(shard: int, table: _Table) -> List[_Write]:
 
 
 async def _race(c: Cluster, shard: int, commands: Sequence[Sequence[Any]],
-                side: str) -> List[Any]:
+                side: str) -> list[Any]:
     """Moves a shard from group 1 to group 2. Returns the commands' replies.
     A slow sync keeps them and the Freeze in the log together, unapplied."""
     slow_write = ("SET", key_in(_SHARD_THAT_STAYS), 2)
     freeze = ("SHARD", "FREEZE", shard, 2)
     writers = [(await c.client(1), words) for words in commands]
     first, controller = await c.client(1), await c.client(1)
-    waves: List[List[Any]] = [[(first, slow_write)], writers]
+    waves: list[list[Any]] = [[(first, slow_write)], writers]
     waves.insert(2 if side == "before" else 1, [(controller, freeze)])
     await c.disk.set(1, sync_us=50_000)
     for wave in waves:

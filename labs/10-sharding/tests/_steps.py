@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Callable, List, Sequence
+from typing import Any, Callable, Sequence
 
 from conclave import Cluster, check_prompt, describe, harm, test
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
@@ -28,7 +28,7 @@ def _step(task: str, part: str, title: str,
 
 
 async def _batch(c: Cluster, node: int, commands: Sequence[Sequence[Any]],
-                 wanted: List[Any]) -> None:
+                 wanted: list[Any]) -> None:
     """Pipelines commands, and compares their replies."""
     replies = await ask_together(c, node, commands)
     for words, reply, one in zip(commands, replies, wanted):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import List, Optional, Sequence, Tuple
+from typing import Sequence
 
 from conclave import Cluster, describe, test
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
@@ -25,10 +25,10 @@ class Repeated(Sessions):
         self.old, self.at, self.number, self.contents = 1, 1, 1, b""
         self.has_repeated = False
 
-    def hint_at(self, node: int) -> Optional[str]:
+    def hint_at(self, node: int) -> str | None:
         return HINT if self.has_repeated else super().hint_at(node)
 
-    def why(self, key: str) -> Tuple[str, Optional[str]]:
+    def why(self, key: str) -> tuple[str, str | None]:
         return ("the repeated steps change nothing", HINT) \
             if self.has_repeated else super().why(key)
 
@@ -78,7 +78,7 @@ class Repeated(Sessions):
                       hint="Check that a snapshot contains the number of "
                       "every shard, including absent shards.")
 
-    def writes(self) -> List[List[Command]]:
+    def writes(self) -> list[list[Command]]:
         """Each kind of write, alone. Some leave the shard empty, and some
         change only a TTL or a session."""
         one, other, _ = self.names

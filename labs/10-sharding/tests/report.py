@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from typing import (Callable, Collection, Dict, Iterator, List, NamedTuple,
-                    Optional, Tuple)
+from typing import Callable, Collection, Iterator, NamedTuple
 
 from conclave import (Call, Command, Event, FailedRun, History, LabReport,
                       Subject, Table, command_events, failed_command,
@@ -26,16 +25,16 @@ class Proposal(NamedTuple):
     time_us: int
     group: int
     entry: bytes          # perhaps only its beginning
-    call: Optional[Call]  # None: a node of the group proposed it
+    call: Call | None  # None: a node of the group proposed it
 
 
-def proposals(run: FailedRun) -> List[Proposal]:
+def proposals(run: FailedRun) -> list[Proposal]:
     """In order of time. A request that a follower redirected is left out."""
     found = [Proposal(call.request.time_us, run.group_of(call.request.to),
                       call.args["entry"], call)
              for call in run.calls_of(PROPOSE)
              if call.result.get("proposed") != 1]
-    asked: Dict[Tuple[int, bytes], int] = {}
+    asked: dict[tuple[int, bytes], int] = {}
     for one in found:
         asked.setdefault((one.group, one.entry[_STEP]), one.time_us)
     found += [Proposal(act.time_us, run.group_of(node), act.head, None)
@@ -58,7 +57,7 @@ def event_of(proposal: Proposal, text: str) -> Event:
                  f"{outcome}", call.frames, request=f"{group} {text}")
 
 
-def shards_named(command: Optional[Command]) -> List[int]:
+def shards_named(command: Command | None) -> list[int]:
     """The shards in a SHARD command."""
     words = command.words if command else ()
     if len(words) < 3 or words[0] != b"SHARD":
@@ -68,7 +67,7 @@ def shards_named(command: Optional[Command]) -> List[int]:
     return [int(word) for word in named if word.isdigit()]
 
 
-def move_events(run: FailedRun, shards: Collection[int]) -> List[Event]:
+def move_events(run: FailedRun, shards: Collection[int]) -> list[Event]:
     """A step that the test took by hand is shown as its command."""
     by_hand = {(run.group_of(one.node), one.words[1].decode(),
                 *shards_named(one), one.words[3].decode())
@@ -91,7 +90,7 @@ def shard_of_key(key: bytes) -> int:
     return shard_of((tag if brace and tag else key).decode(errors="replace"))
 
 
-def history(run: FailedRun) -> Optional[History]:
+def history(run: FailedRun) -> History | None:
     named = [run.subject[1]] if run.subject[0] == "shard" else []
     keys = () if named else failed_keys(run)
     if run.subject[0] == _MAPS[0] or (
@@ -116,7 +115,7 @@ def history(run: FailedRun) -> Optional[History]:
                       run.faults({event.node for event in events}))
 
 
-def _phases(run: FailedRun) -> Dict[Tuple[int, int], Tuple[str, int]]:
+def _phases(run: FailedRun) -> dict[tuple[int, int], tuple[str, int]]:
     """(group, shard) -> (phase, map number), if each group has followed the
     assignment in the steps that it applied."""
     phases = {(1, shard): (_SERVING, 0) for shard in range(SHARDS)}
@@ -135,7 +134,7 @@ def _phases(run: FailedRun) -> Dict[Tuple[int, int], Tuple[str, int]]:
     return phases
 
 
-def group_rows(run: FailedRun) -> Iterator[Tuple[int, List[str]]]:
+def group_rows(run: FailedRun) -> Iterator[tuple[int, list[str]]]:
     """(group, its cells) for the groups that have shards or a fault."""
     phases = _phases(run)
     for group in sorted({run.group_of(node) for node in run.members}):
@@ -155,7 +154,7 @@ def group_rows(run: FailedRun) -> Iterator[Tuple[int, List[str]]]:
 HEADER = ("group", "nodes", "shards that it should serve")
 
 
-def state(run: FailedRun) -> Optional[Table]:
+def state(run: FailedRun) -> Table | None:
     """With real processes, the record has no applied steps."""
     return Table(HEADER, [row for _, row in group_rows(run)]) \
         if any(run.applied()) else None

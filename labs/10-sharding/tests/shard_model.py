@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
+from typing import Any, Iterable, Sequence
 
 from conclave import TOLERANCE_MS, Cluster, RespError, describe, harm
 from conclave_lab_5_kv.store_model import READS, SESSIONS_MAX, Model
 
 from .words import HOUR_MS, SERVED, ask, ask_together, _harm_of, key_in
 
-Command = Tuple[Any, ...]
+Command = tuple[Any, ...]
 _OF_MANY = ("DEL", "MGET", "EXISTS")
 _LIVES_MS = (HOUR_MS, 2 * HOUR_MS, 3000 * HOUR_MS)   # the last needs 64 bits
 _LEEWAY_MS = TOLERANCE_MS + 450        # a command takes less
@@ -19,7 +19,7 @@ EACH = ("Check each command separately, including all of its keys, and give "
         "each command its own reply.")
 
 
-def keys_of(command: Command) -> Tuple[Any, ...]:
+def keys_of(command: Command) -> tuple[Any, ...]:
     """Some may name several."""
     return command[1:] if command[0] in _OF_MANY else command[1:2]
 
@@ -32,7 +32,7 @@ def is_same(wanted: Any, reply: Any) -> bool:
 
 
 def check_same(c: Cluster, rule: str, what: str, wanted: Any, reply: Any,
-               why: str, hint: Optional[str] = None,
+               why: str, hint: str | None = None,
                command: str = "", is_harmless: bool = False) -> None:
     """A reply; or, where a word is wanted, how an error begins. `command` is
     for _harm_of."""
@@ -53,7 +53,7 @@ class Keys:
         self.names = [f"{{{key_in(shard)}}}{end}" for end in ("", "1", "10")]
         self.store = Model(0)
         # As they were looked at last: the model's version, and the shard's.
-        self.versions: Dict[str, Tuple[int, int]] = {}
+        self.versions: dict[str, tuple[int, int]] = {}
 
     def command(self, names: Sequence[str] = ()) -> Command:
         """Any command, on some of these keys, or of all."""
@@ -74,7 +74,7 @@ class Keys:
             return word, key, value, "PX", self.rng.choice(_LIVES_MS)
         return word, key, value
 
-    def hint_at(self, node: int) -> Optional[str]:
+    def hint_at(self, node: int) -> str | None:
         """Where to look if that node is wrong."""
         return None
 
@@ -110,7 +110,7 @@ class Keys:
             self.check_life(key, left_ms, why, hint)
 
     def check_life(self, key: str, left_ms: Any, why: str,
-                   hint: Optional[str]) -> None:
+                   hint: str | None) -> None:
         """PTTL was answered so. While a shard moves, or its node is down, its
         keys may grow no older: that is stood_ms."""
         pair = self.store.keys.get(key)
@@ -129,7 +129,7 @@ class Keys:
             "milliseconds can need 64 bits.",
             violates=harm.if_value(left_ms))
 
-    def why(self, key: str) -> Tuple[str, Optional[str]]:
+    def why(self, key: str) -> tuple[str, str | None]:
         """Why a key is what it is; and a hint, if any."""
         return "", None
 
@@ -139,8 +139,8 @@ class Sessions(Keys):
 
     def __init__(self, c: Cluster, shard: int, rule: str) -> None:
         super().__init__(c, shard, rule)
-        self.given: List[int] = []     # all numbers that sessions have had
-        self.asked: Dict[Tuple[int, int], Command] = {}   # with which number
+        self.given: list[int] = []     # all numbers that sessions have had
+        self.asked: dict[tuple[int, int], Command] = {}   # with which number
 
     def request(self, is_served: bool) -> Command:
         """A command, perhaps a session's; where none is served, a new one."""

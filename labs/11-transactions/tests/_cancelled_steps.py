@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from typing import List
 
 from conclave import Cluster, check_prompt
 from conclave_lab_10_sharding.words import ask, key_in, says, word_of
@@ -16,7 +15,7 @@ from .words import SPREAD, _if_committed, sent, spread, votes_yes
 _TOKEN_MS = 2000
 
 
-async def _is_cancelled(c: Cluster, keys: List[str], why: str) -> None:
+async def _is_cancelled(c: Cluster, keys: list[str], why: str) -> None:
     """Runs a transfer at node 4 that cannot finish before its token fires."""
     fired_ms = c.now_ms() + _TOKEN_MS
     c.note(f"node 4 starts a transfer whose token fires in {_TOKEN_MS} ms")
@@ -32,7 +31,7 @@ async def _is_cancelled(c: Cluster, keys: List[str], why: str) -> None:
     check_prompt(c, fired_ms, "await_transaction")
 
 
-async def _loses_outcome(c: Cluster, keys: List[str]) -> None:
+async def _loses_outcome(c: Cluster, keys: list[str]) -> None:
     """The home shard of a transfer applies the End, but its reply is lost.
     The rule one_by_one checks what the other shard is told."""
     await c.link(4, 1, delay_ms=100)

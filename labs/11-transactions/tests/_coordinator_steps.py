@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, List, Optional
+from typing import Any
 
 from conclave import Cluster, check_prompt, harm
 from conclave_lab_10_sharding.words import ask, key_in, says, word_of
@@ -121,7 +121,7 @@ async def several_shards(c: Cluster) -> None:
     await _hold(c, keys, b"11", b"21", b"32")
 
 
-async def _without_middle(c: Cluster, commands: List[List[Any]], wanted: Any
+async def _without_middle(c: Cluster, commands: list[list[Any]], wanted: Any
                           ) -> None:
     """Runs a transaction whose middle shard is unreachable after its Yes."""
     await c.link(2, 4, delay_ms=100)
@@ -137,7 +137,7 @@ async def _without_middle(c: Cluster, commands: List[List[Any]], wanted: Any
     await c.heal()
 
 
-async def _hold(c: Cluster, keys: List[str], *values: Optional[bytes]) -> None:
+async def _hold(c: Cluster, keys: list[str], *values: bytes | None) -> None:
     """Checks that the keys of groups 1 to 3 are free and have these values."""
     for group, (key, value) in enumerate(zip(keys, values), 1):
         with c.hint("A key stays locked until its shard gets the outcome."):

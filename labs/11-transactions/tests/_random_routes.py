@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from dataclasses import dataclass
-from typing import Any, Dict, List, Set
+from typing import Any
 
 from conclave import TOLERANCE_MS, Cluster
 from conclave_lab_10_sharding.words import freeze, install, move, word_of
@@ -73,16 +73,16 @@ class RandomRoutes:
         self._homes = list(_HOMES)  # where a shard may move
         if silence in ("server", "none"):
             self._homes = list(_OTHER_HOMES)
-        self._off: Set[int] = set()
+        self._off: set[int] = set()
         self._c, self._rng = c, c.rng
         self._shards = c.rng.sample((0, 15, c.rng.randint(1, 14)), 2)
         # By shard: the groups that it has been in, or is on its way to; and
         # the group that serves it, or will once it is installed.
-        self._visited: Dict[int, List[int]] = {}
-        self._home: Dict[int, int] = {}
-        self._known: Set[int] = set()  # node 4's map is finished, and has them
+        self._visited: dict[int, list[int]] = {}
+        self._home: dict[int, int] = {}
+        self._known: set[int] = set()  # node 4's map is finished, and has them
         self._is_frozen = False
-        self._calls: List[_Call] = []
+        self._calls: list[_Call] = []
 
     async def run(self) -> None:
         c, rng, moving = self._c, self._rng, self._shards[0]
@@ -121,7 +121,7 @@ class RandomRoutes:
         await _stays_quiet(c, *self._shards)
         await self._check_recovery(final[moving])
 
-    async def _silence_groups(self) -> Set[int]:
+    async def _silence_groups(self) -> set[int]:
         c, rng = self._c, self._rng
         silent = set(self._off)
         if self._silence == "map":
@@ -141,7 +141,7 @@ class RandomRoutes:
             await c.cut_one_way(*rng.sample((_OWN_GROUP, group), 2))
         return silent
 
-    def _draw_outage_ms(self, silent: Set[int]) -> int:
+    def _draw_outage_ms(self, silent: set[int]) -> int:
         """Calls that no group holds up send much, so their wait is short."""
         if self._silence == "server":
             return self._rng.choice((13_000, 18_000, 35_000))
@@ -223,7 +223,7 @@ class RandomRoutes:
         call.task.add_done_callback(note_end)
         self._calls.append(call)
 
-    async def _check_call(self, call: _Call, silent: Set[int],
+    async def _check_call(self, call: _Call, silent: set[int],
                           repair_ms: float, repaired_ms: float) -> None:
         c = self._c
         was_frozen = self._is_frozen and call.shard == self._shards[0]

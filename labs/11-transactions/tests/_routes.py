@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from typing import Any, List
+from typing import Any
 
 from conclave import Cluster, Frame
 from conclave_lab_10_sharding.words import ask, map_of, move, word_of
@@ -18,7 +18,7 @@ _MAX_PER_SECOND = 200
 _NEVER_MS = 3_600_000
 
 
-def _requests(c: Cluster, since_ms: float, shard: int = _SHARD) -> List[Frame]:
+def _requests(c: Cluster, since_ms: float, shard: int = _SHARD) -> list[Frame]:
     """The frames in which node 4 has sent a step for the shard."""
     found = []
     for frame in c.frames:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import struct
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable
 
 from conclave import (WIDTH_HINT, Cluster, harm, long_durations_ms, suspend,
                       test)
@@ -31,8 +31,8 @@ def check(task: str, title: str, lock_ms: int = HOUR_MS, **options: Any
                 rule=f"labs/11-transactions/README.md, Task {task}", **options)
 
 
-async def _replies(c: Cluster, wanted: List[Any], counter: int,
-                   *commands: List[Any], home: int = 3) -> None:
+async def _replies(c: Cluster, wanted: list[Any], counter: int,
+                   *commands: list[Any], home: int = 3) -> None:
     reply = await prepare(c, 3, counter, *commands, home=home)
     c.check(reply == wanted, observed=f"it returned {vote_text(reply)}",
             expected=f"the Prepare of transaction {counter} returns Yes with "
@@ -67,7 +67,7 @@ async def abort_restores(c: Cluster) -> None:
     rule = c.spec.rule
     name = f"{{{key_in(3)}}}".__add__
     life_ms = 3000 * HOUR_MS    # more than 32 bits
-    old: Dict[str, Tuple[bytes, Optional[int]]] = {
+    old: dict[str, tuple[bytes, int | None]] = {
         "twice": (b"a\0b", None), "twice-too": (b"", None),
         "long": (b"x" * 70_000, None), "deleted": (b"old", None),
         "lasting": (b"old", life_ms), "brief": (b"old", 1500)}
@@ -172,7 +172,7 @@ async def late_abort(c: Cluster) -> None:
         await says(c, 1, None, "GET", key, rule=c.spec.rule, hint=WIDTH_HINT)
 
 
-def _pair_text(pair: List[Any]) -> str:
+def _pair_text(pair: list[Any]) -> str:
     value, version = pair[:2]
     shown = repr(value) if len(value) < 20 else f"of {len(value)} bytes"
     return f"value {shown} and version {version}"

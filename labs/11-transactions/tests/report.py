@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import groupby
-from typing import Collection, Dict, List, Optional, Set, Tuple
+from typing import Collection
 
 from conclave import (Command, Event, FailedRun, History, LabReport, Subject,
                       Table, command_events, failed_command, failed_keys,
@@ -16,8 +16,8 @@ from conclave_lab_10_sharding import report as sharding
 from .messages import (END, NAMES, PREPARE, PROPOSE, Step, entry_text, step_of,
                        step_text)
 
-Stamp = Tuple[int, int]
-Taken = List[Tuple[sharding.Proposal, Step]]
+Stamp = tuple[int, int]
+Taken = list[tuple[sharding.Proposal, Step]]
 _MAX_TRANSACTIONS = 2  # in the history of a key: the latest that write it
 _MAX_RIVALS = 4        # steps of other transactions in a history
 _MAX_ID = 8            # characters; a longer ID is replaced by a number
@@ -35,7 +35,7 @@ def _steps(run: FailedRun) -> Taken:
     return steps
 
 
-def _by_hand(command: Optional[Command]) -> Optional[Step]:
+def _by_hand(command: Command | None) -> Step | None:
     """The step in a TXN command, without its contents."""
     words = command.words if command else ()
     acts = {name.upper().encode(): act for act, name in NAMES.items()}
@@ -46,7 +46,7 @@ def _by_hand(command: Optional[Command]) -> Optional[Step]:
     return Step(acts[words[1]], shard, (counter, writer), b"")
 
 
-def _names(run: FailedRun, steps: Taken) -> Dict[Stamp, str]:
+def _names(run: FailedRun, steps: Taken) -> dict[Stamp, str]:
     """An ID that the test chose stays as it is in the test's commands."""
     chosen = {step.stamp for step in map(_by_hand, run.commands) if step}
     stamps = dict.fromkeys(step.stamp for _, step in steps)
@@ -59,7 +59,7 @@ def _names(run: FailedRun, steps: Taken) -> Dict[Stamp, str]:
 
 
 def _events(run: FailedRun, steps: Taken, stamps: Collection[Stamp]
-            ) -> List[Event]:
+            ) -> list[Event]:
     """A step that the test took by hand is shown as its command."""
     by_hand = {}
     for command in run.commands:
@@ -67,7 +67,7 @@ def _events(run: FailedRun, steps: Taken, stamps: Collection[Stamp]
         if step and step.stamp in stamps:
             by_hand[command] = step[:3]
     names, known = _names(run, steps), set(by_hand.values())
-    latest: Dict[str, Event] = {}  # retries share a line
+    latest: dict[str, Event] = {}  # retries share a line
     for one, step in steps:
         if step.stamp in stamps and (
                 step[:3] not in known or one.call and step.act != PREPARE):
@@ -81,7 +81,7 @@ def _events(run: FailedRun, steps: Taken, stamps: Collection[Stamp]
             *latest.values()]
 
 
-def _on_keys(run: FailedRun, steps: Taken, keys: Set[bytes]) -> List[Stamp]:
+def _on_keys(run: FailedRun, steps: Taken, keys: set[bytes]) -> list[Stamp]:
     """The latest transactions that write the keys, and the latest of all."""
     found = [(one.time_us, step.stamp, command.name not in _READS)
              for one, step in steps if step.act == PREPARE
@@ -98,7 +98,7 @@ def _on_keys(run: FailedRun, steps: Taken, keys: Set[bytes]) -> List[Stamp]:
     return [*list(writers)[:_MAX_TRANSACTIONS], *(one[1] for one in found[:1])]
 
 
-def _rivals(run: FailedRun, step: Step) -> List[Event]:
+def _rivals(run: FailedRun, step: Step) -> list[Event]:
     """The test's last steps for other transactions in the same shard."""
     def is_rival(command: Command) -> bool:
         other = _by_hand(command)
@@ -109,9 +109,9 @@ def _rivals(run: FailedRun, step: Step) -> List[Event]:
             for event in command_events(run, is_rival)[-_MAX_RIVALS:]]
 
 
-def history(run: FailedRun) -> Optional[History]:
+def history(run: FailedRun) -> History | None:
     steps, keys = _steps(run), failed_keys(run)
-    rivals: List[Event] = []
+    rivals: list[Event] = []
     cited = run.cited(run.calls_of(PROPOSE))
     step = next((step for one, step in steps if cited and one.call is cited),
                 None) or _by_hand(failed_command(run))
@@ -140,7 +140,7 @@ def history(run: FailedRun) -> Optional[History]:
         *run.faults({event.node for event in events}), *moves, *rivals])
 
 
-def state(run: FailedRun) -> Optional[Table]:
+def state(run: FailedRun) -> Table | None:
     """Adds to the groups the transactions that were prepared and not ended."""
     table = sharding.state(run)
     if table is None:
@@ -158,7 +158,7 @@ def state(run: FailedRun) -> Optional[Table]:
         place for place, is_yes in votes if is_yes}
     ended = {step[1:3] for one, step in steps if step.act == END and one.call
              and one.call.result.get("answer", b"")[:1] == _VOTES_YES[:1]}
-    is_open: Dict[Tuple[int, Stamp], bool] = {}
+    is_open: dict[tuple[int, Stamp], bool] = {}
     for _, act in run.applied():
         step = step_of(act.head) if len(act.head) >= 27 else None
         if step and step.act in (PREPARE, END):

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import itertools
 from dataclasses import dataclass
-from typing import Dict, FrozenSet, List, Optional, Sequence, Set
+from typing import Sequence
 
 from conclave import Cluster, Failure, listed
 
@@ -29,7 +29,7 @@ class Overwrite:
     node: int
     value: int
     # By cell, the writes to it that happened before this one.
-    replaced: Dict[int, FrozenSet[Overwrite]]
+    replaced: dict[int, frozenset[Overwrite]]
 
     def __str__(self) -> str:
         return (f"node {self.node}'s write of {self.value} to "
@@ -48,11 +48,11 @@ class Cells(Model):
         self._is_causal = is_causal
         self._writes = {0: [_UNWRITTEN]}  # by value
         self._unused = c.rng.sample(range(1000, 10_000), 1000)
-        self._showing: Dict[int, List[int]] = {}
+        self._showing: dict[int, list[int]] = {}
         # For each node and cell, the writes that the node has shown in this
         # run, and the replaced writes with a write that replaced them.
-        self._seen: Dict[int, List[Set[Overwrite]]] = {}
-        self._outdated: Dict[int, List[Dict[Overwrite, Overwrite]]] = {}
+        self._seen: dict[int, list[set[Overwrite]]] = {}
+        self._outdated: dict[int, list[dict[Overwrite, Overwrite]]] = {}
         for node in c.ids:
             self._forget(node)
 
@@ -64,7 +64,7 @@ class Cells(Model):
         await super().kill(node)
         self._forget(node)
 
-    async def put(self, node: int, *cells: int, value: Optional[int] = None
+    async def put(self, node: int, *cells: int, value: int | None = None
                   ) -> int:
         """Returns the value. The values are in no order."""
         value = self._unused.pop() if value is None else value
@@ -84,24 +84,24 @@ class Cells(Model):
         self._check_reply(node, shown)
         return value
 
-    async def show(self, node: int) -> List[int]:
+    async def show(self, node: int) -> list[int]:
         """Reads a node's cells, and checks what must hold at any time."""
         with self._c.story.quiet():
-            shown: List[int] = await self._ask(node, "CELLS")
+            shown: list[int] = await self._ask(node, "CELLS")
         self._check_reply(node, shown)
         return shown
 
-    def _writes_of(self, cell: int, value: int) -> List[Overwrite]:
+    def _writes_of(self, cell: int, value: int) -> list[Overwrite]:
         return [write for write in self._writes.get(value, ())
                 if cell in write.replaced]
 
-    def _candidates(self, node: int, cell: int) -> List[Overwrite]:
+    def _candidates(self, node: int, cell: int) -> list[Overwrite]:
         writes = self._writes_of(cell, self._showing[node][cell])
         return [write for write in writes
                 if write not in self._outdated[node][cell]]
 
     def _learn(self, node: int, cell: int,
-               candidates: List[Overwrite]) -> None:
+               candidates: list[Overwrite]) -> None:
         first, *others = candidates
         if self._seen[node][cell].intersection(candidates):
             return
@@ -113,7 +113,7 @@ class Cells(Model):
             older &= {_UNWRITTEN}
         self._outdated[node][cell].update(dict.fromkeys(older, first))
 
-    def _check_reply(self, node: int, shown: List[int]) -> None:
+    def _check_reply(self, node: int, shown: list[int]) -> None:
         self._showing[node] = shown
         for cell, value in enumerate(shown):
             candidates = self._candidates(node, cell)
@@ -140,7 +140,7 @@ class Cells(Model):
             hint="Compare what your messages say about these two writes. Why "
                  "does the earlier one win?")
 
-    async def agree(self, nodes: Optional[Sequence[int]] = None) -> None:
+    async def agree(self, nodes: Sequence[int] | None = None) -> None:
         """Waits until these connected nodes show the same cells."""
         c, nodes = self._c, sorted(nodes or self.running())
         end_ms, pause_ms = c.now_ms() + LIMIT_S * 1000, 50
@@ -159,7 +159,7 @@ class Cells(Model):
     def _disagreement(self, nodes: Sequence[int]) -> Failure:
         cell = next(cell for cell in CELLS if len(
             {self._showing[node][cell] for node in nodes}) > 1)
-        holders: Dict[int, List[int]] = {}
+        holders: dict[int, list[int]] = {}
         for node in nodes:
             holders.setdefault(self._showing[node][cell], []).append(node)
         states = [f"{value} at {listed('node', found)}"
@@ -193,7 +193,7 @@ class Cells(Model):
         if self._broken_write(self.running()[0]):
             await self.settle()
 
-    def _broken_write(self, node: int) -> Optional[Failure]:
+    def _broken_write(self, node: int) -> Failure | None:
         for cell, other in itertools.combinations(CELLS, 2):
             pairs = itertools.product(self._candidates(node, cell),
                                       self._candidates(node, other))
@@ -206,7 +206,7 @@ class Cells(Model):
 
 
 def _mismatch(node: int, cell: int, write: Overwrite, other: int,
-              rival: Overwrite) -> Optional[Failure]:
+              rival: Overwrite) -> Failure | None:
     """Why `cell` cannot end with `write` while `other` ends with `rival`."""
     if write in (_UNWRITTEN, rival) or other not in write.replaced:
         return None

@@ -7,7 +7,7 @@ says which amounts that node has counted.
 from __future__ import annotations
 
 from collections import Counter
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple, Sequence
 
 from conclave import (Cluster, Failure, Frame, Patience, RespError, describe,
                       listed)
@@ -73,17 +73,17 @@ async def slow_chain(c: Cluster, chain: Sequence[int]) -> None:
 class Model:
     def __init__(self, c: Cluster, base: int = 10):
         self._c, self._base = c, base
-        self._origins: Dict[Write, List[int]] = {}
-        self._written_us: Dict[Write, float] = {}  # when it was first sent
-        self._killed_us: Dict[int, float] = {}     # when a node last lost all
-        self._amounts: List[Write] = []
+        self._origins: dict[Write, list[int]] = {}
+        self._written_us: dict[Write, float] = {}  # when it was first sent
+        self._killed_us: dict[int, float] = {}     # when a node last lost all
+        self._amounts: list[Write] = []
         self._frame_count, self._bytes = 0, Counter()  # by second
         # How often each node has accepted, and last shown, each write since
         # it started.
         self._accepted = {node: Counter() for node in c.ids}
         self._shown = {node: Counter() for node in c.ids}
 
-    def running(self) -> List[int]:
+    def running(self) -> list[int]:
         return [node for node in self._c.ids if self._c.alive(node)]
 
     def _stop_a_flood(self) -> None:
@@ -182,7 +182,7 @@ class Model:
                 rule=READS, node=node)
         self._shown[node] = +shown
 
-    def _counted(self, node: int, value: int) -> Dict[Write, int]:
+    def _counted(self, node: int, value: int) -> dict[Write, int]:
         counts, rest = {}, value
         for write in self._amounts:
             counts[write] = rest // write.amount % self._base
@@ -207,7 +207,7 @@ class Model:
             required |= self._shown[node]
         return required
 
-    async def converged(self, nodes: Optional[Sequence[int]] = None) -> None:
+    async def converged(self, nodes: Sequence[int] | None = None) -> None:
         """Waits until these connected nodes show the same writes."""
         c, nodes = self._c, sorted(nodes or self.running())
         limit_s = LIMIT_S if is_simulated(c) else 2 * LIMIT_S
@@ -258,8 +258,8 @@ class Model:
 
 
 def _last_sent(frames: Sequence[Frame], write: Write, holders: Sequence[int],
-               lacking: Sequence[int], killed_us: Dict[int, float],
-               written_us: float) -> tuple[Optional[Frame], str]:
+               lacking: Sequence[int], killed_us: dict[int, float],
+               written_us: float) -> tuple[Frame | None, str]:
     """An element is recognized by its bytes. An amount usually travels inside
     a sum, so only the last opportunity to send it is known. A delivery from
     before the receiver's restart explains nothing: the node has lost it."""

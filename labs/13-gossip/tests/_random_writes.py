@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import math
 from functools import partial
-from typing import Awaitable, Callable, Dict, List, Sequence
+from typing import Awaitable, Callable, Sequence
 
 from conclave import Cluster
 
@@ -22,15 +22,15 @@ class RandomWrites:
         """With `is_wide`, a write may name several cells."""
         self._c, self._rng, self._is_wide = c, c.rng, is_wide
         self._cells = Cells(c)
-        self._offsets_ms: Dict[int, int] = {}
-        self._values: List[int] = []
+        self._offsets_ms: dict[int, int] = {}
+        self._values: list[int] = []
 
     async def run(self) -> None:
         """Later writes hide a wrong result, so the nodes have to agree after
         each short round. A long storm follows."""
         for node in self._c.ids:
             await self._start(node)
-        rounds: List[Callable[[], Awaitable[None]]] = [self._conflict] * 6
+        rounds: list[Callable[[], Awaitable[None]]] = [self._conflict] * 6
         for faults in itertools.product((False, True), repeat=2):
             rounds += [partial(self._rewrite, *faults)] * 2
         for count in 1, (2 if self._is_wide else _BURST):
@@ -61,7 +61,7 @@ class RandomWrites:
         await self._c.jump_wall(node, jump_ms)
         await self._c.sleep(wall_ms - self._wall_ms(node) + 0.02)
 
-    def _draw_cells(self, pool: Sequence[int]) -> List[int]:
+    def _draw_cells(self, pool: Sequence[int]) -> list[int]:
         count = self._rng.randint(1, len(pool)) if self._is_wide else 1
         return sorted(self._rng.sample(pool, count))
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import string
 from collections import Counter
-from typing import Awaitable, Callable, Dict, List, Mapping, Optional, Sequence
+from typing import Awaitable, Callable, Mapping, Sequence
 
 from conclave import HEAD_BYTES, Cluster, Frame, Table, method_name
 
@@ -28,7 +28,7 @@ def _element(c: Cluster) -> bytes:
     return "".join(c.rng.choices(string.ascii_letters, k=12)).encode()
 
 
-def _messages(frames: Sequence[Frame]) -> List[Frame]:
+def _messages(frames: Sequence[Frame]) -> list[Frame]:
     """Keepalives and cancellations have no payload, and do not count."""
     return [one for one in frames if one.size]
 
@@ -70,7 +70,7 @@ async def delay_after_outage_ms(c: Cluster, model: Model) -> float:
     await c.heal()
     await c.link("*", "*", delay_ms=_LINK_MS)
     await model.sleep(LIMIT_S * 1000)
-    added_ms: Dict[bytes, float] = {}
+    added_ms: dict[bytes, float] = {}
     for node in model.running():
         element = _element(c)
         added_ms[element] = c.now_ms()
@@ -80,10 +80,10 @@ async def delay_after_outage_ms(c: Cluster, model: Model) -> float:
 
 
 async def measure(c: Cluster, model: Model,
-                  overwrite: Optional[Callable[[int], Awaitable[None]]] = None
-                  ) -> Dict[str, float]:
+                  overwrite: Callable[[int], Awaitable[None]] | None = None
+                  ) -> dict[str, float]:
     start, nodes = len(c.frames), model.running()
-    added_ms: Dict[bytes, float] = {}
+    added_ms: dict[bytes, float] = {}
     with c.story.quiet():
         for count in range(_WRITES):
             node, element = c.rng.choice(nodes), _element(c)
@@ -131,7 +131,7 @@ async def idle_bytes(c: Cluster, element_bytes: int) -> float:
 
 
 def _note_traffic(c: Cluster, messages: Sequence[Frame]) -> None:
-    sizes: Dict[str, List[int]] = {}
+    sizes: dict[str, list[int]] = {}
     for one in messages:
         kind = "replies" if one.type == "REPLY" else "requests"
         sizes.setdefault(f"{method_name(one.method)} {kind}", []).append(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Dict, Optional
 
 from conclave import (END, Event, FailedRun, Frame, History, LabReport,
                       Subject, history_of, method_name)
@@ -16,7 +15,7 @@ def _event(frame: Frame, what: str) -> Event:
                  + (" (lost)" if frame.lost else ""), (frame.n,))
 
 
-def _history(run: FailedRun) -> Optional[History]:
+def _history(run: FailedRun) -> History | None:
     """It ends with the frame that the failure cites, so the debugger opens
     there. Of the earlier frames, it has the first that reached each node."""
     write = run.subject[0]
@@ -24,7 +23,7 @@ def _history(run: FailedRun) -> Optional[History]:
     events = [Event(one.ended_us or one.began_us, one.node,
                     f"node {one.node} accepts it") for one in commands]
     elements = {one.words[2] for one in commands if one.words[0] == b"SADD"}
-    first: Dict[int, Event] = {}
+    first: dict[int, Event] = {}
     # A node loses what it received before its last crash.
     ends = {one.node: one.time_us for one in run.lifecycle if one.kind == END}
     for frame in run.frames:

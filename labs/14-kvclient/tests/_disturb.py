@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import random
-from typing import Any, Callable, List, NamedTuple, Sequence
+from typing import Any, Callable, NamedTuple, Sequence
 
 from conclave import BadBytes, Reader
 from conclave_lab_5_kv.messages import (NO_SESSION, Command, answers_of,
@@ -44,7 +44,7 @@ class Step(NamedTuple):
     fate: str
 
 
-def draw_steps(rng: random.Random, fate: str, *events: str) -> List[Step]:
+def draw_steps(rng: random.Random, fate: str, *events: str) -> list[Step]:
     """An attempt has the fate, and the events precede a later attempt. Random
     faults come between the two and after them."""
     steps = [Step((), fate)]
@@ -69,9 +69,9 @@ class Disturbance:
         self.clerk, self.neighbor = clerk, neighbor
         self.has_lost = False      # an attempt returned PROPOSED_LOST
         self.must_succeed = True   # by the rules of part A
-        self._late: List[bytes] = []
+        self._late: list[bytes] = []
 
-    def is_target(self, commands: List[Command]) -> bool:
+    def is_target(self, commands: list[Command]) -> bool:
         raise NotImplementedError
 
     async def before_retry(self) -> None:

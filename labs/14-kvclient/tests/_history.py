@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import weakref
 from dataclasses import dataclass, field
-from typing import Any, List, Optional, Tuple
+from typing import Any
 
 from conclave import Cluster, short
 
@@ -25,13 +25,13 @@ class Operation:
 
     who: str
     node: int
-    words: Tuple[Any, ...]  # after "CLERK n"
+    words: tuple[Any, ...]  # after "CLERK n"
     began_ms: float
     ended_ms: float = NEVER
     outcome: str = ""  # empty if it has not returned
     reply: Any = None
     item: bytes = b""  # that it appends to the journal
-    grant: Optional[Operation] = None  # the LOCK whose token it uses
+    grant: Operation | None = None  # the LOCK whose token it uses
 
     @property
     def text(self) -> str:
@@ -40,7 +40,7 @@ class Operation:
         return " ".join(short(word) or '""' for word in words)
 
     @property
-    def subject(self) -> Tuple[str, int]:
+    def subject(self) -> tuple[str, int]:
         """Makes a report list the attempts since this call began."""
         return "call", int(self.began_ms * 1000)
 
@@ -75,8 +75,8 @@ class Operation:
 
 @dataclass
 class History:
-    operations: List[Operation] = field(default_factory=list)  # by their start
-    journal: Optional[bytes] = None  # its final value, once that has been read
+    operations: list[Operation] = field(default_factory=list)  # by their start
+    journal: bytes | None = None  # its final value, once that has been read
 
 
 _HISTORIES: weakref.WeakKeyDictionary[Cluster,

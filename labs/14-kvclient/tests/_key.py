@@ -7,7 +7,7 @@ so it sees each execution, even one that writes the same value again.
 from __future__ import annotations
 
 import re
-from typing import Any, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, NamedTuple
 
 from conclave import describe_reply
 from conclave_lab_5_kv.words import word_of
@@ -23,17 +23,17 @@ _REFUSAL = "a refusal"
 
 
 class State(NamedTuple):
-    value: Optional[bytes] = None
+    value: bytes | None = None
     version: int = 0
 
 
 class Effect(NamedTuple):
     answer: Any
     is_write: bool = False
-    value: Optional[bytes] = None  # that it writes; None deletes the key
+    value: bytes | None = None  # that it writes; None deletes the key
 
 
-def effect_of(words: Tuple[Any, ...], state: State,
+def effect_of(words: tuple[Any, ...], state: State,
               new_version: int = 0) -> Effect:
     """Lab 5's specification, for a key that does not expire."""
     name, value, exists = words[0], state.value, state.value is not None
@@ -65,11 +65,11 @@ class Key:
     def __init__(self, app: App):
         self._app, self._c = app, app.c
         self.name = b"key-" + app.new_item()[1:-1]
-        self.words: Tuple[Any, ...] = ()
+        self.words: tuple[Any, ...] = ()
         self._state = State()
-        self._changes: List[Tuple[State, State]] = []  # that the call made
-        self._readable: List[State] = []
-        self._changes_at_fence: Optional[int] = None
+        self._changes: list[tuple[State, State]] = []  # that the call made
+        self._readable: list[State] = []
+        self._changes_at_fence: int | None = None
 
     async def draw_command(self, name: str, changes_key: bool) -> None:
         """Without `changes_key`, the store refuses a CAS or an INCRBY, and DEL
@@ -79,7 +79,7 @@ class Key:
             value = rng.choice((None, None, *_VALUES))
             written = rng.choice((value or b"", *_VALUES))
             version = rng.choice((0, 1, _ANY_VERSION))  # 1: the present one
-            args: Dict[str, List[Any]] = {
+            args: dict[str, list[Any]] = {
                 "SET": [written], "APPEND": [written], "PEXPIRE": [LONG_MS],
                 "PSETEX": [LONG_MS, written], "CAS": [version, written],
                 "INCRBY": [rng.choice((0, 1, -1, 2**40))]}

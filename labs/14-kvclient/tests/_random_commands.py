@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from typing import Iterator, List, Sequence, Tuple
+from typing import Iterator, Sequence
 
 from conclave import Cluster, any_bytes, difference, sizes_up_to, test
 from conclave_lab_5_kv.messages import Command
@@ -18,7 +18,7 @@ from ._key import READS, WRITES, Key
 _MAX_VALUE_BYTES = 512 << 10  # kv.h
 
 # The command's name, whether it changes its key, and the faults.
-Case = Tuple[str, bool, List[Step]]
+Case = tuple[str, bool, list[Step]]
 
 
 def draw_cases(rng: random.Random) -> Iterator[Case]:
@@ -50,7 +50,7 @@ class _CommandCall(Disturbance):
         super().__init__(clerk, neighbor)
         self._key = Key(self.app)
 
-    def is_target(self, commands: List[Command]) -> bool:
+    def is_target(self, commands: list[Command]) -> bool:
         return any(self._key.name in command.keys for command in commands)
 
     async def before_retry(self) -> None:

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import random
 from functools import partial
-from typing import Awaitable, Callable, Iterator, List, Optional, Sequence
+from typing import Awaitable, Callable, Iterator, Sequence
 
 from conclave import Cluster, test
 from conclave_lab_5_kv.messages import Command
@@ -41,11 +41,11 @@ class _LockCall(Disturbance):
         if self.c.rng.random() < 0.15:
             self._stem = self._stem.ljust(_LONG_NAME_BYTES, "-")
         self._name = f"{self._stem}a"
-        self._own: Optional[Operation] = None     # the token of the call
-        self._holder: Optional[Operation] = None  # a token that must last
-        self._second: Optional[Operation] = None  # the clerk's other lock
+        self._own: Operation | None = None     # the token of the call
+        self._holder: Operation | None = None  # a token that must last
+        self._second: Operation | None = None  # the clerk's other lock
 
-    def is_target(self, commands: List[Command]) -> bool:
+    def is_target(self, commands: list[Command]) -> bool:
         if self._key.words:
             return any(self._key.name in command.keys for command in commands)
         return _writes_to(commands, self._name.encode())
@@ -190,7 +190,7 @@ _Case = Callable[[_LockCall], Awaitable[None]]
 
 def _draw_takes(rng: random.Random) -> Iterator[_Case]:
 
-    def case(holder: str, ttl_ms: int, steps: List[Step]) -> _Case:
+    def case(holder: str, ttl_ms: int, steps: list[Step]) -> _Case:
         return partial(_LockCall.take, holder=holder, ttl_ms=ttl_ms,
                        steps=steps)
 
@@ -213,7 +213,7 @@ def _draw_takes(rng: random.Random) -> Iterator[_Case]:
 
 def _draw_uses(rng: random.Random) -> Iterator[_Case]:
 
-    def case(age: str, name: str, steps: List[Step], successor: str = _NOBODY,
+    def case(age: str, name: str, steps: list[Step], successor: str = _NOBODY,
              changes_key: bool = True) -> _Case:
         return partial(_LockCall.use, age=age, successor=successor, name=name,
                        changes_key=changes_key, steps=steps)
@@ -244,7 +244,7 @@ def _draw_uses(rng: random.Random) -> Iterator[_Case]:
 
 def _draw_releases(rng: random.Random) -> Iterator[_Case]:
 
-    def case(age: str, steps: List[Step], successor: str = _NOBODY) -> _Case:
+    def case(age: str, steps: list[Step], successor: str = _NOBODY) -> _Case:
         return partial(_LockCall.release, age=age, successor=successor,
                        steps=steps)
 

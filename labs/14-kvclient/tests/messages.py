@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, Mapping
+from typing import Any, Iterable, Mapping
 
 from conclave import Message
 from conclave_lab_5_kv.messages import Command, answers_text, commands_of
@@ -40,7 +40,7 @@ def _result_text(result: int) -> str:
 
 
 def _reply_text(request: Mapping[str, Any],
-                reply: Mapping[str, Any]) -> Dict[str, str]:
+                reply: Mapping[str, Any]) -> dict[str, str]:
     return {"result": _result_text(reply["result"])}
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from typing import Any, AsyncIterator, Callable, List
+from typing import Any, AsyncIterator, Callable
 
 from conclave import Cluster, Connection, Failure, Table, encode_command
 
@@ -18,7 +18,7 @@ _PROMPT_MS = 130
 _PORTS = 0, 0, 0, 1, 80, 256, 32768, 65535
 
 
-def _cell(messages: List[str], place: int) -> str:
+def _cell(messages: list[str], place: int) -> str:
     text = messages[place] if place < len(messages) else "-"
     return text if len(text) <= 30 else text[:27] + "..."
 
@@ -26,8 +26,8 @@ def _cell(messages: List[str], place: int) -> str:
 class Subscriber:
     def __init__(self, number: int, connection: Connection):
         self.name = f"subscriber {number}"
-        self.owed: List[str] = []
-        self.heard: List[str] = []
+        self.owed: list[str] = []
+        self.heard: list[str] = []
         self.is_stalled = False
         self.is_closed = False
         self.largest_backlog = 0
@@ -111,7 +111,7 @@ class Feeds:
         self._c = c
         self._ports = [0] * 16
         self._opened = 0
-        self.subscribers: List[Subscriber] = []
+        self.subscribers: list[Subscriber] = []
 
     async def _wait(self, is_done: Callable[[], Any]) -> None:
         """Gives the node time to act. The caller checks the result."""
@@ -191,7 +191,7 @@ class Feeds:
         """A client that reads has to survive bursts of the default size."""
         c = self._c
         for done in range(0, count, burst):
-            words: List[int] = []
+            words: list[int] = []
             messages = []
             for _ in range(min(burst, count - done)):
                 node = c.rng.choice([0, 1, 15, c.rng.randrange(16)])

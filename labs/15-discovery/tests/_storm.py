@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Dict, List, Union
 
 from conclave import Cluster
 
 from ._model import Model, shuffled
 
-_SERVICES: List[Union[int,
-                      str]] = ["STOP", "HANG", 1, 80, 80, 256, 32768, 65535]
+_SERVICES: list[int | str] = ["STOP", "HANG", 1, 80, 80, 256, 32768, 65535]
 _LAST_START_MS = 165_000  # of a burst; a test may take 300 s
 
 
@@ -23,19 +21,19 @@ class Storm:
         self._model = Model(c, delay_ms=c.rng.choice([1, 40, 95]))
         self._survivor = c.ids[0]
         self._has_bad_links = has_bad_links
-        self._cut_peers: Dict[int, int] = {}
-        self._strangers: List[int] = []
+        self._cut_peers: dict[int, int] = {}
+        self._strangers: list[int] = []
 
-    def _running(self) -> List[int]:
+    def _running(self) -> list[int]:
         members = self._model.truth.running - set(self._strangers)
         return [node for node in shuffled(self._c) if node in members]
 
-    def _victims(self) -> List[int]:
+    def _victims(self) -> list[int]:
         """Enough members remain to carry news around the cut links."""
         nodes = [node for node in self._running() if node != self._survivor]
         return nodes[3:] if self._has_bad_links else nodes
 
-    def _contact(self, node: int, members: List[int]) -> int:
+    def _contact(self, node: int, members: list[int]) -> int:
         return self._c.rng.choice(
             [peer for peer in members if peer != self._cut_peers.get(node)])
 
@@ -79,7 +77,7 @@ class Storm:
                                 self._c.rng.choice([-600_000, 600_000]))
 
     async def _partition(self) -> None:
-        sides: List[List[int]] = [
+        sides: list[list[int]] = [
             [] for _ in range(self._c.rng.choice([2, 2, 3]))]
         for place, node in enumerate(shuffled(self._c)):
             side = sides[place] if place < len(sides) else self._c.rng.choice(

@@ -3,7 +3,7 @@ show."""
 
 from __future__ import annotations
 
-from typing import Callable, Dict, Iterator, NamedTuple, Sequence, Set, Tuple
+from typing import Callable, Iterator, NamedTuple, Sequence
 
 LIMIT_MS = 30_000
 _SOURCE = " (labs/15-discovery/README.md, The rules)"
@@ -20,7 +20,7 @@ _LEAVE = ("a member that leaves is shown as left, and not as failed "
 _PORT = ("from 30 s after a service has changed, the rosters show its port "
          "(labs/15-discovery/README.md, Part B)")
 
-Pair = Tuple[int, int]  # the node that has the roster, and the node in the row
+Pair = tuple[int, int]  # the node that has the roster, and the node in the row
 
 
 class Row(NamedTuple):
@@ -55,23 +55,23 @@ class Truth:
         self.running = set(ids)
         self.groups = {node: {node} for node in ids}
         self._ever_members = {node: {node} for node in ids}
-        self._sides: Dict[int, int] = {}
-        self._connected_ms: Dict[Pair, float] = {}
+        self._sides: dict[int, int] = {}
+        self._connected_ms: dict[Pair, float] = {}
         self._event_ms = now_ms()
-        self._stops: Dict[int, str] = {}  # why a node is down
-        self._long_down: Set[int] = set()  # every roster has had to drop these
-        self._witnesses: Dict[int, Set[int]] = {}  # of each node that has left
+        self._stops: dict[int, str] = {}  # why a node is down
+        self._long_down: set[int] = set()  # every roster has had to drop these
+        self._witnesses: dict[int, set[int]] = {}  # of each node that has left
         # The witnesses that had to show the node as live when it left.
-        self._trusting: Dict[int, Set[int]] = {}
-        self._ever_left: Set[int] = set()
+        self._trusting: dict[int, set[int]] = {}
+        self._ever_left: set[int] = set()
         # News of a return may not have spread.
-        self._may_seem_left: Set[int] = set()
+        self._may_seem_left: set[int] = set()
         self.ports = dict.fromkeys(ids, 0)
         self._port_ms = dict.fromkeys(ids, now_ms())
         self._ever_ports = {node: {0} for node in ids}
         self._reconnect()
 
-    def peers(self, node: int) -> Set[int]:
+    def peers(self, node: int) -> set[int]:
         """The running members on a node's side of the partition, including
         itself."""
         return {other for other in self.groups[node] & self.running

@@ -11,7 +11,7 @@ import pathlib
 import signal
 import sys
 import tempfile
-from typing import List, Optional, Sequence
+from typing import Sequence
 
 from conclave import BadBytes, Failure
 from conclave.common.failure import GraderError
@@ -44,7 +44,7 @@ def _number(name: str, text: str, least: int, most: int) -> int:
     return int(text)
 
 
-def _victim(text: str, nodes: int) -> Optional[int]:
+def _victim(text: str, nodes: int) -> int | None:
     if not text:
         return None
     if nodes < 3:
@@ -69,7 +69,7 @@ def _build(
     return built.node
 
 
-def _print(pairs: List[Pair]) -> None:
+def _print(pairs: list[Pair]) -> None:
     try:
         sys.stdout.buffer.writelines(
             b"%s\t%s\n" % pair for pair in sorted(pairs)

@@ -7,7 +7,7 @@ import math
 import re
 import zlib
 from dataclasses import dataclass
-from typing import Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import Mapping, Sequence
 
 from conclave import Frame, listed, method_name
 from conclave.observed import waits
@@ -29,7 +29,7 @@ class Fates:
     journal: Sequence[Work]  # of that job
     outages: Sequence[Outage]
 
-    def _loss(self, work: Work) -> Optional[Outage]:
+    def _loss(self, work: Work) -> Outage | None:
         """The outage that has put this work out of reach."""
         for outage in self.outages:
             lasts = outage.symbol == DOWN or outage.ended_ms == math.inf
@@ -59,14 +59,14 @@ class Fates:
             texts[1:-1] = [f"{len(texts) - 2} more attempts followed"]
         return "; ".join(texts) or "no worker began it"
 
-    def of_split(self, split: Optional[int]) -> str:
+    def of_split(self, split: int | None) -> str:
         return (
             ""
             if split is None
             else f"The map of split {split}: {self._attempts('map', split)}"
         )
 
-    def of_key(self, key: Optional[bytes]) -> str:
+    def of_key(self, key: bytes | None) -> str:
         """The journal names only the keys whose reduce takes time."""
         if key is None or not self.job.reduce_ms:
             return ""
@@ -118,8 +118,8 @@ class Fates:
 def unrepeated_call(frames: Sequence[Frame], nodes: Sequence[int]) -> str:
     """Names a lost frame between these nodes, after which its caller sent no
     such request."""
-    lost: Dict[Tuple[int, int, int], Frame] = {}
-    latest: Dict[Tuple[int, int, int], int] = {}
+    lost: dict[tuple[int, int, int], Frame] = {}
+    latest: dict[tuple[int, int, int], int] = {}
     for frame in frames:
         if frame.type == "REQUEST":
             call = frame.frm, frame.to, frame.method
@@ -145,7 +145,7 @@ def unrepeated_call(frames: Sequence[Frame], nodes: Sequence[int]) -> str:
 def longest_waits(by_node: Mapping[int, Sequence[str]]) -> str:
     """Takes the result of c.waits for each worker. A handler's wait comes
     last, because it usually waits for another coroutine."""
-    nodes_by_text: Dict[str, List[int]] = {}
+    nodes_by_text: dict[str, list[int]] = {}
     for node, lines in by_node.items():
         found = []
         for wait in filter(None, map(waits.Wait.parse, lines)):

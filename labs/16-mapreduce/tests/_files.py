@@ -6,7 +6,7 @@ import glob
 import os
 import re
 import shlex
-from typing import List, Sequence
+from typing import Sequence
 
 from ._protocol import Pair
 
@@ -32,7 +32,7 @@ class BadInput(Exception):
     """Says what is wrong with the command's arguments or files."""
 
 
-def _names_in_line(line: str) -> List[str]:
+def _names_in_line(line: str) -> list[str]:
     """Applies a shell's quotes, ~ and wildcards. A name that exists is taken
     as it is."""
     if os.path.lexists(line):
@@ -49,13 +49,13 @@ def _names_in_line(line: str) -> List[str]:
     return names
 
 
-def _files_below(directory: str) -> List[str]:
+def _files_below(directory: str) -> list[str]:
     """Its regular files, at any depth."""
 
     def refuse(error: OSError) -> None:
         raise BadInput(f"cannot read {error.filename}: {error.strerror}")
 
-    found: List[str] = []
+    found: list[str] = []
     for parent, _, names in os.walk(directory, onerror=refuse):
         paths = (os.path.join(parent, name) for name in names)
         found += filter(os.path.isfile, paths)
@@ -66,7 +66,7 @@ def _files_below(directory: str) -> List[str]:
     return sorted(found)
 
 
-def names_in(text: str) -> List[str]:
+def names_in(text: str) -> list[str]:
     """A directory adds those of its files that are not named already, because
     `find` lists both."""
     named = []
@@ -92,7 +92,7 @@ def names_in(text: str) -> List[str]:
     return names
 
 
-def read(names: Sequence[str]) -> List[Pair]:
+def read(names: Sequence[str]) -> list[Pair]:
     """Each file's name and content. It reads no more than the limit, even from
     a pipe."""
     files, left = [], MAX_BYTES
@@ -112,7 +112,7 @@ def read(names: Sequence[str]) -> List[Pair]:
     return files
 
 
-def notices(files: Sequence[Pair]) -> List[str]:
+def notices(files: Sequence[Pair]) -> list[str]:
     """A line for each format whose raw bytes are not the text."""
     lines = []
     for start, kind, remedy in _FORMATS:
@@ -126,10 +126,10 @@ def notices(files: Sequence[Pair]) -> List[str]:
     return lines
 
 
-def cut(files: Sequence[Pair]) -> List[List[Pair]]:
+def cut(files: Sequence[Pair]) -> list[list[Pair]]:
     """Always SPLITS splits of whole lines. Small files share a split."""
     share = sum(len(text) for _, text in files) // SPLITS + 1
-    splits: List[List[Pair]] = [[] for _ in range(SPLITS)]
+    splits: list[list[Pair]] = [[] for _ in range(SPLITS)]
     position = 0  # in all files together
     for name, text in files:
         start = 0

@@ -9,7 +9,6 @@ import random
 import string
 import struct
 from dataclasses import dataclass
-from typing import List
 
 from ._protocol import MAX_ITEM_BYTES, TEST, Pair
 
@@ -23,12 +22,12 @@ _COLLIDING = b"key0759212", b"key0464797"
 @dataclass
 class Job:
     # the pairs of each split, or its files' names and texts
-    splits: List[List[Pair]]
-    map_ms: List[int]
+    splits: list[list[Pair]]
+    map_ms: list[int]
     reduce_ms: int
     kind: int = TEST
 
-    def keys(self) -> List[bytes]:
+    def keys(self) -> list[bytes]:
         return list(
             dict.fromkeys(key for pairs in self.splits for key, _ in pairs)
         )
@@ -37,7 +36,7 @@ class Job:
         """The time that one worker needs."""
         return sum(self.map_ms) + self.reduce_ms * len(self.keys())
 
-    def records(self) -> List[List[Pair]]:
+    def records(self) -> list[list[Pair]]:
         """What the job's map function gets."""
         if self.kind != TEST:
             return self.splits
@@ -65,7 +64,7 @@ def _long(rng: random.Random, size: int, start: bytes = b"") -> bytes:
     return _repeated(start + rng.randbytes(_PATTERN_BYTES - len(start)), size)
 
 
-def words(rng: random.Random, count: int) -> List[bytes]:
+def words(rng: random.Random, count: int) -> list[bytes]:
     """Distinct ones."""
     found: set[bytes] = set()
     while len(found) < count:

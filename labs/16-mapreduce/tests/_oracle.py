@@ -5,7 +5,7 @@ from __future__ import annotations
 import struct
 import zlib
 from collections import Counter, defaultdict
-from typing import Dict, List, Mapping, NamedTuple, Optional, Sequence, Set
+from typing import Mapping, NamedTuple, Sequence
 
 from conclave import listed
 
@@ -19,8 +19,8 @@ _ENTRY = struct.Struct("<II")  # a checksum, and how many values have it
 class Difference(NamedTuple):
     expected: str
     observed: str
-    key: Optional[bytes] = None  # whose reduce explains it
-    split: Optional[int] = None  # whose map explains it
+    key: bytes | None = None  # whose reduce explains it
+    split: int | None = None  # whose map explains it
 
 
 def shown(item: bytes) -> str:
@@ -32,7 +32,7 @@ def shown(item: bytes) -> str:
     )
 
 
-def _result(values: List[bytes]) -> bytes:
+def _result(values: list[bytes]) -> bytes:
     """That of the tests' reduce function."""
     if values == [b""]:
         return b""
@@ -48,7 +48,7 @@ def _checksums_in(result: bytes) -> Counter[int]:
     return Counter({checksum: count for checksum, count in entries})
 
 
-def right_output(job: Job) -> Dict[bytes, bytes]:
+def right_output(job: Job) -> dict[bytes, bytes]:
     groups = defaultdict(list)
     for records in job.splits:
         for first, second in records:
@@ -66,7 +66,7 @@ def right_output(job: Job) -> Dict[bytes, bytes]:
     }
 
 
-def _splits_with(job: Job, key: bytes, checksum: int) -> List[int]:
+def _splits_with(job: Job, key: bytes, checksum: int) -> list[int]:
     return [
         split
         for split, pairs in enumerate(job.splits)
@@ -116,10 +116,10 @@ def _wrong_values(
 
 def difference(
     job: Job, output: Sequence[Pair], earlier: Mapping[int, Job]
-) -> Optional[Difference]:
+) -> Difference | None:
     """The difference that says most about the cause, if there is any."""
     right = right_output(job)
-    seen: Set[bytes] = set()
+    seen: set[bytes] = set()
     for key, _ in output:
         if key in seen:
             times = sum(other == key for other, _ in output)

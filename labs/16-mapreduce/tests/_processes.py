@@ -10,7 +10,7 @@ import pathlib
 import signal
 import sys
 import time
-from typing import Any, Dict, List, Optional, Sequence
+from typing import Any, Sequence
 
 from conclave import Failure, Patience, RespError, Table
 from conclave.common import ports
@@ -39,21 +39,21 @@ class Processes:
         self._ids = list(range(COORDINATOR, COORDINATOR + count))
         self._workers = self._ids[1:] or self._ids
         self._is_sanitized = os.environ.get("FLAVOUR") == "asan"
-        self._nodes: Dict[int, RealNode] = {}
-        self._clients: Dict[int, Client] = {}
-        self._journals: Dict[int, List[Work]] = {}
-        self._crashes: List[Failure] = []
-        self._printed: List[Printed] = []
+        self._nodes: dict[int, RealNode] = {}
+        self._clients: dict[int, Client] = {}
+        self._journals: dict[int, list[Work]] = {}
+        self._crashes: list[Failure] = []
+        self._printed: list[Printed] = []
         self._job = 0
         self._began_s = 0.0
         self.took_ms = 0.0
-        self.outages: List[Outage] = []
+        self.outages: list[Outage] = []
 
     async def run(
         self,
         kind: int,
         splits: Sequence[Sequence[Pair]],
-        victim: Optional[int],
+        victim: int | None,
     ) -> bytes:
         """Returns the job's output. Raises Failure."""
         self._job = job_number(1, kind, len(splits))
@@ -147,7 +147,7 @@ class Processes:
     def _now_ms(self) -> float:
         return (time.monotonic() - self._began_s) * 1000
 
-    async def _watch(self, victim: Optional[int]) -> int:
+    async def _watch(self, victim: int | None) -> int:
         """Runs the job, and returns the size of its output."""
         self._began_s = time.monotonic()
         await self._ask(COORDINATOR, "RUN", self._job)
@@ -179,7 +179,7 @@ class Processes:
             f" {IDLE_LIMIT_S} s; `grader/grade mapreduce` may show why",
         )
 
-    def timeline(self) -> Optional[Table]:
+    def timeline(self) -> Table | None:
         journal = [
             work for entries in self._journals.values() for work in entries
         ]

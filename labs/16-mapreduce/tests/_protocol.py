@@ -4,7 +4,7 @@ mapreduce`."""
 from __future__ import annotations
 
 import struct
-from typing import Iterable, Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Iterable, Iterator, NamedTuple, Sequence
 
 from conclave import BadBytes, Word
 
@@ -14,7 +14,7 @@ MAX_ITEM_BYTES = 262_144
 _CHUNK_BYTES = 512 << 10
 _U32 = struct.Struct("<I")
 
-Pair = Tuple[bytes, bytes]
+Pair = tuple[bytes, bytes]
 
 
 class Work(NamedTuple):
@@ -30,7 +30,7 @@ class Work(NamedTuple):
     ended_ms: float  # of running work: when it was last seen
 
 
-def work_in(node: int, lines: Iterable[bytes], now_ms: float) -> List[Work]:
+def work_in(node: int, lines: Iterable[bytes], now_ms: float) -> list[Work]:
     """Decodes the reply to WORK."""
     journal = []
     for line in lines:
@@ -61,7 +61,7 @@ def encode_pairs(pairs: Iterable[Pair]) -> bytes:
     return b"".join(_span(key) + _span(value) for key, value in pairs)
 
 
-def decode_pairs(data: bytes) -> List[Pair]:
+def decode_pairs(data: bytes) -> list[Pair]:
     """Raises BadBytes."""
     spans, offset = [], 0
     while offset + _U32.size <= len(data):
@@ -80,7 +80,7 @@ def input_commands(
     splits: Sequence[Sequence[Pair]],
     map_ms: Sequence[int],
     reduce_ms: int,
-) -> Iterator[Tuple[Word, ...]]:
+) -> Iterator[tuple[Word, ...]]:
     """The commands that copy a job's input to one worker."""
     data = _U32.pack(reduce_ms) + b"".join(
         _U32.pack(duration_ms) + _span(encode_pairs(records))

@@ -5,7 +5,7 @@ Students design the messages, so requests are only compared as bytes.
 
 from __future__ import annotations
 
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Sequence
 
 from conclave import OUTCOMES, Call, FailedRun, Frame, fields_text, method_name
 
@@ -20,9 +20,9 @@ def _error(call: Call, now_ms: float) -> str:
     return "got no reply in time" if is_lost or now_ms > deadline_ms else ""
 
 
-def _series(frames: Sequence[Frame], nodes: Sequence[int]) -> List[List[Call]]:
+def _series(frames: Sequence[Frame], nodes: Sequence[int]) -> list[list[Call]]:
     """The calls between these nodes, grouped by caller, peer and method."""
-    groups: Dict[Tuple[int, int, int], List[Call]] = {}
+    groups: dict[tuple[int, int, int], list[Call]] = {}
     for call in FailedRun(0, {}, frames).calls:
         request = call.request
         if request.frm in nodes and request.to in nodes:
@@ -35,7 +35,7 @@ def _cited(call: Call) -> str:
     return f"frame {call.request.n} ({fields_text(call.request)})"
 
 
-def _describe(call: Call, error: str, following: Optional[Call]) -> str:
+def _describe(call: Call, error: str, following: Call | None) -> str:
     request = call.request
     text = (
         f"Node {request.frm}'s {method_name(request.method)} call to node"

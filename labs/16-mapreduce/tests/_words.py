@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import random
 from collections import defaultdict
-from typing import List
 
 from conclave import BadBytes, Cluster, Failure, test
 
@@ -27,14 +26,14 @@ _TEXTS = (
 )
 
 
-def _text(rng: random.Random, vocabulary: List[bytes], count: int) -> bytes:
+def _text(rng: random.Random, vocabulary: list[bytes], count: int) -> bytes:
     return b"".join(
         word + rng.choice([b" ", b" ", b"\n", b"\r\n", b"\t "])
         for word in rng.choices(vocabulary, k=count)
     )
 
 
-async def _check_functions(c: Cluster, kind: int, files: List[Pair]) -> None:
+async def _check_functions(c: Cluster, kind: int, files: list[Pair]) -> None:
     """The test groups the pairs itself."""
     number = job_number(1, kind, 1)
     given = "the text is " + shown(b"".join(text for _, text in files))

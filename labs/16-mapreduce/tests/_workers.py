@@ -4,7 +4,6 @@ across crashes."""
 from __future__ import annotations
 
 import math
-from typing import Dict, List, Optional, Tuple
 
 from conclave import Cluster, Word
 
@@ -18,15 +17,15 @@ class Workers:
     def __init__(self, c: Cluster):
         self._c = c
         self.ids = sorted(c.ids)[1:] or list(c.ids)
-        self.outages: List[Outage] = []
+        self.outages: list[Outage] = []
         # by node and incarnation
-        self._journals: Dict[Tuple[int, int], List[Work]] = {}
+        self._journals: dict[tuple[int, int], list[Work]] = {}
         # the commands for all jobs so far
-        self._input: List[Tuple[Word, ...]] = []
+        self._input: list[tuple[Word, ...]] = []
         # how many of them each node has got
         self._copied = dict.fromkeys(self.ids, 0)
 
-    def outage_of(self, node: int) -> Optional[Outage]:
+    def outage_of(self, node: int) -> Outage | None:
         return next(
             (
                 outage
@@ -36,10 +35,10 @@ class Workers:
             None,
         )
 
-    def healthy(self) -> List[int]:
+    def healthy(self) -> list[int]:
         return [node for node in self.ids if self.outage_of(node) is None]
 
-    def _running(self) -> List[int]:
+    def _running(self) -> list[int]:
         return [
             node
             for node in self.ids
@@ -47,7 +46,7 @@ class Workers:
             or outage.symbol == CUT_OFF
         ]
 
-    async def copy_input(self, *commands: Tuple[Word, ...]) -> None:
+    async def copy_input(self, *commands: tuple[Word, ...]) -> None:
         """Also catches up on what a worker has missed or lost."""
         self._input += commands
         for node in self._running():
@@ -64,7 +63,7 @@ class Workers:
             lines = await c.cmd(node, "WORK", first, quiet=True)
             journal[first:] = work_in(node, lines, c.now_ms())
 
-    def journal(self) -> List[Work]:
+    def journal(self) -> list[Work]:
         """In the order in which the work began."""
         return sorted(
             (work for journal in self._journals.values() for work in journal),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Counter, List
+from typing import Counter
 
 from conclave import Cluster, Frame
 
@@ -15,7 +15,7 @@ _IDLE_S, _MAX_IDLE_FRAMES = 5, 100
 _RULE = f"{README}, Cost"
 
 
-def _calls_since(c: Cluster, start: int) -> List[Frame]:
+def _calls_since(c: Cluster, start: int) -> list[Frame]:
     """The requests and replies from this position in the record on. Lab 1's
     keepalives do not count."""
     return [

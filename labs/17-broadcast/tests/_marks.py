@@ -14,8 +14,7 @@ A mark's source is its cause. _routes.py finds the messages between the two.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import (Counter, Dict, Hashable, List, Mapping, Optional,
-                    Sequence, Set, Tuple)
+from typing import Counter, Hashable, Mapping, Sequence
 
 from ._events import ACCOUNT, CAUSAL, TRANSFER, Entry, Event, Kind
 
@@ -40,17 +39,17 @@ class Mark:
     message: Hashable = None  # the same for a send and its receipts
     room: str = ""
     index: int = -1  # in the node's trace
-    source: Optional[Mark] = None  # where its arrow starts
-    recipients: List[int] = field(default_factory=list)  # not reached yet
+    source: Mark | None = None  # where its arrow starts
+    recipients: list[int] = field(default_factory=list)  # not reached yet
     is_needed: bool = False  # Its entry of the trace must be remembered.
     is_in_flight: bool = False
     is_cut: bool = False
-    vector: Tuple[int, ...] = ()  # of a post in the room "causal"
+    vector: tuple[int, ...] = ()  # of a post in the room "causal"
     lamport_time: int = 0  # of a post
     sent: bytes = b""  # what the messages that start here must contain
 
 
-def _results(events: Sequence[Event], audit: int, kind: Kind) -> List[bytes]:
+def _results(events: Sequence[Event], audit: int, kind: Kind) -> list[bytes]:
     return [
         event.data for event in events
         if (event.kind, event.number) == (kind, audit)]
@@ -61,7 +60,7 @@ def _text(data: bytes) -> str:
     return "".join(letter if letter.isprintable() else "?" for letter in text)
 
 
-def _journal_marks(node: int, journals: Journals) -> List[Mark]:
+def _journal_marks(node: int, journals: Journals) -> list[Mark]:
     marks = []
     seen = Counter[Hashable]()  # Equal posts are told apart by their order.
     posted, delivered = 0, Counter[int]()  # in the room "causal"
@@ -101,7 +100,7 @@ def _journal_marks(node: int, journals: Journals) -> List[Mark]:
     return marks
 
 
-def _lane(node: int, journals: Journals, trace: Sequence[Entry]) -> List[Mark]:
+def _lane(node: int, journals: Journals, trace: Sequence[Entry]) -> list[Mark]:
     """The journal, with the trace's entries in their places."""
     marks = _journal_marks(node, journals)
     for entry in reversed(trace):
@@ -116,7 +115,7 @@ def _lane(node: int, journals: Journals, trace: Sequence[Entry]) -> List[Mark]:
     return marks
 
 
-def _senders(lanes: Mapping[int, List[Mark]]) -> Dict[Hashable, Mark]:
+def _senders(lanes: Mapping[int, list[Mark]]) -> dict[Hashable, Mark]:
     """For each message, the event at which its arrows start."""
     senders = {}
     for node, lane in lanes.items():
@@ -139,7 +138,7 @@ def _senders(lanes: Mapping[int, List[Mark]]) -> Dict[Hashable, Mark]:
 
 def _link(lane: Sequence[Mark], senders: Mapping[Hashable, Mark]) -> None:
     """Gives the receipts of one node their arrows."""
-    held: Dict[Hashable, Mark] = {}
+    held: dict[Hashable, Mark] = {}
     for at, mark in enumerate(lane):
         after = lane[at + 1] if at + 1 < len(lane) else None
         send = senders.get(mark.message)
@@ -165,13 +164,13 @@ def _link(lane: Sequence[Mark], senders: Mapping[Hashable, Mark]) -> None:
                 mark.source.recipients.remove(mark.node)
 
 
-def _in_order(lanes: Mapping[int, List[Mark]]) -> List[Mark]:
+def _in_order(lanes: Mapping[int, list[Mark]]) -> list[Mark]:
     """By the clocks; but whatever they say, a send precedes its receipts. Only
     faulty code can leave no event ready, by delivering a post too early."""
     queues = [[mark for mark in reversed(lane) if mark.verb]
               for lane in lanes.values()]
-    marks: List[Mark] = []
-    placed: Set[Optional[Mark]] = {None}
+    marks: list[Mark] = []
+    placed: set[Mark | None] = {None}
     while any(queues):
         queue = min(filter(None, queues), key=lambda queue: (
             queue[-1].source not in placed, queue[-1].time_us))
@@ -198,7 +197,7 @@ def _show_latest_audit(journals: Journals, marks: Sequence[Mark]) -> None:
 
 
 def marks_of(journals: Journals,
-             traces: Traces) -> Tuple[List[Mark], Dict[int, Set[int]]]:
+             traces: Traces) -> tuple[list[Mark], dict[int, set[int]]]:
     """All events in the order in which they happened, and for each node the
     indexes of the trace's entries that they depend on. As in step 8 of the
     assignment, a post raises its node's Lamport clock, and a receipt keeps

@@ -9,8 +9,7 @@ gets no arrow.
 
 from __future__ import annotations
 
-from typing import (Callable, Dict, Iterator, List, Mapping, Optional,
-                    Sequence, Set, Tuple)
+from typing import Callable, Iterator, Mapping, Sequence
 
 from conclave.demo.transit import Transit
 from conclave.demo.overview import Tag
@@ -24,8 +23,8 @@ _CLOCK_ERROR_US = 50_000  # between the nodes' clock and the proxy's, at most
 _HEAD_BYTES = {"REQUEST": 20, "REPLY": 4}  # before the body; docs/protocol.md
 _HELD = "arrived, but not passed up yet"
 
-_Key = Tuple[int, int, bytes]  # of a cause: its node, its time and its bytes
-_Hop = Tuple[Message, Transit]
+_Key = tuple[int, int, bytes]  # of a cause: its node, its time and its bytes
+_Hop = tuple[Message, Transit]
 _FindTransit = Callable[[Message], Transit]
 
 
@@ -34,10 +33,10 @@ class Carriers:
     ones."""
 
     def __init__(self) -> None:
-        self._found: Dict[_Key, Tuple[int, List[Message]]] = {}
+        self._found: dict[_Key, tuple[int, list[Message]]] = {}
 
     def of(self, causes: Sequence[Mark], messages: Sequence[Message],
-           transit: _FindTransit) -> Dict[Mark, List[_Hop]]:
+           transit: _FindTransit) -> dict[Mark, list[_Hop]]:
         last = messages[-1].frame.n if messages else 0
         earlier, self._found, hops = self._found, {}, {}
         for cause in causes:
@@ -84,16 +83,16 @@ class _Routes:
     """The events of one cause's messages."""
 
     def __init__(self, cause: Mark, events: Mapping[Mark, Event],
-                 hops: Sequence[_Hop], after: Dict[Event, Event]) -> None:
+                 hops: Sequence[_Hop], after: dict[Event, Event]) -> None:
         self._cause, self._start = cause, events[cause]
         self._hops = sorted(hops, key=lambda hop: hop[1].ended_us)
         self._after = after
-        self._arrivals: Dict[int, Event] = {}
-        self._sends: Dict[int, Event] = {}  # each node's latest
-        self.added: List[Event] = []
+        self._arrivals: dict[int, Event] = {}
+        self._sends: dict[int, Event] = {}  # each node's latest
+        self.added: list[Event] = []
         self._label = {"saves": "M", "sends": ""}.get(cause.verb, cause.label)
 
-    def arrival(self, node: int) -> Optional[Event]:
+    def arrival(self, node: int) -> Event | None:
         for hop in self._hops:
             message, way = hop
             if node not in self._arrivals and message.link[1] == node \
@@ -159,9 +158,9 @@ class _Routes:
 
 def route(events: Mapping[Mark, Event],
           hops: Mapping[Mark, Sequence[_Hop]],
-          is_complete: bool) -> List[Event]:
+          is_complete: bool) -> list[Event]:
     """All events in order, with the arrows of the messages in `hops`."""
-    after: Dict[Event, Event] = {}  # what else must precede an event
+    after: dict[Event, Event] = {}  # what else must precede an event
     routes = {cause: _Routes(cause, events, hops[cause], after)
               for cause in hops}
     joins = []
@@ -196,17 +195,17 @@ def route(events: Mapping[Mark, Event],
 
 
 def _in_order(marked: Sequence[Event], added: Sequence[Event],
-              after: Mapping[Event, Event]) -> List[Event]:
+              after: Mapping[Event, Event]) -> list[Event]:
     """By the clocks; but whatever they say, a cause precedes its effects, and
     a node's own events keep their order."""
-    previous: Dict[Event, Optional[Event]] = {}
-    latest: Dict[Optional[int], Event] = {}
+    previous: dict[Event, Event | None] = {}
+    latest: dict[int | None, Event] = {}
     for event in marked:
         previous[event], latest[event.node] = latest.get(event.node), event
-    ordered: List[Event] = []
-    seen: Set[Event] = set()
+    ordered: list[Event] = []
+    seen: set[Event] = set()
 
-    def place(event: Optional[Event]) -> None:
+    def place(event: Event | None) -> None:
         if event and event not in seen:
             seen.add(event)
             for earlier in previous.get(event), event.source, after.get(event):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, List, Optional, Set, Tuple
+from typing import Any
 
 from conclave import Cluster
 
@@ -14,9 +14,9 @@ from ._messages import ACCEPT
 class Faults:
     def __init__(self, c: Cluster):
         self.c = c
-        self._cuts: Set[Tuple[int, int]] = set()
+        self._cuts: set[tuple[int, int]] = set()
 
-    async def inject(self, target: Optional[int] = None) -> None:
+    async def inject(self, target: int | None = None) -> None:
         """Half of the faults that concern one node hit the target."""
         c = self.c
         node = (target if target is not None and c.rng.random() < 0.5
@@ -54,8 +54,8 @@ class Faults:
         else:
             await self.repair()
 
-    async def _partition(self, minority: List[int],
-                         majority: List[int]) -> None:
+    async def _partition(self, minority: list[int],
+                         majority: list[int]) -> None:
         await self.c.partition(minority, majority)
         self._cuts = set()
         for one in minority:
@@ -79,7 +79,7 @@ async def append_under_faults(c: Cluster, log: Log,
     """Each fault follows some commands, which may still be in flight."""
     faults = Faults(c)
     leader = await log.append()
-    commands: List[asyncio.Future[Any]] = []
+    commands: list[asyncio.Future[Any]] = []
 
     async def offer(node: int) -> None:
         nonlocal leader

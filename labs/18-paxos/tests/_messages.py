@@ -9,7 +9,7 @@ from __future__ import annotations
 import functools
 import struct
 from dataclasses import dataclass
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, NamedTuple, Sequence
 
 from conclave import (BadBytes, Frame, Message, Reader, RespError,
                       encode_reply, encode_request)
@@ -89,7 +89,7 @@ class Reply(NamedTuple):
         return encode_reply(_NO_METHOD, body=body)
 
 
-def _fields(kind: str, method: int, payload: bytes) -> Dict[str, Any]:
+def _fields(kind: str, method: int, payload: bytes) -> dict[str, Any]:
     head = Frame(kind, _NO_METHOD, 0, payload).msg or {}
     if "body" not in head:
         raise BadBytes(f"it is the error {head.get('outcome')} "
@@ -146,13 +146,13 @@ class Call:
     frame: Frame
     request: Request
     request_frame: Frame
-    reply: Optional[Reply] = None
+    reply: Reply | None = None
 
     @property
     def is_accept(self) -> bool:
         return self.frame.type == "REQUEST" and self.request.method == ACCEPT
 
-    def report(self, slot: int) -> Optional[Vote]:
+    def report(self, slot: int) -> Vote | None:
         """What a reply to a Prepare says about the vote in a slot, if
         anything."""
         if (self.reply is None or self.request.method != PREPARE
@@ -167,10 +167,10 @@ class Call:
                 and self.reply.promise == self.request.ballot)
 
 
-def calls_in(frames: Sequence[Frame]) -> List[Call]:
+def calls_in(frames: Sequence[Frame]) -> list[Call]:
     """The frames of both messages that decode, in the order of sending."""
-    calls: List[Call] = []
-    requests: Dict[Tuple[int, int], Call] = {}
+    calls: list[Call] = []
+    requests: dict[tuple[int, int], Call] = {}
     for frame in frames:
         if frame.method not in _MESSAGES or frame.type not in (
                 "REQUEST", "REPLY"):

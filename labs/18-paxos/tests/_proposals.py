@@ -7,7 +7,6 @@ vote that it could have cast.
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Dict, List, Set, Tuple
 
 from ._messages import ACCEPT, PREPARE, Call, Request, Vote
 
@@ -15,13 +14,13 @@ from ._messages import ACCEPT, PREPARE, Call, Request, Vote
 class Proposals:
     """What the frames so far have shown."""
 
-    def __init__(self, majority: int, real_nodes: Set[int]):
+    def __init__(self, majority: int, real_nodes: set[int]):
         self._majority, self._real_nodes = majority, real_nodes
         # By node and ballot.
-        self._promises: Dict[int, Dict[int, List[Call]]] = defaultdict(dict)
-        self._offered: Dict[int, Set[Vote]] = defaultdict(set)  # by slot
-        self._voters: Dict[Tuple[int, Vote], Set[int]] = defaultdict(set)
-        self._sent: Set[Tuple[int, int, Vote]] = set()  # sender, slot, vote
+        self._promises: dict[int, dict[int, list[Call]]] = defaultdict(dict)
+        self._offered: dict[int, set[Vote]] = defaultdict(set)  # by slot
+        self._voters: dict[tuple[int, Vote], set[int]] = defaultdict(set)
+        self._sent: set[tuple[int, int, Vote]] = set()  # sender, slot, vote
 
     def add(self, call: Call) -> None:
         frame, slot = call.frame, call.request.slot
@@ -37,10 +36,10 @@ class Proposals:
             self._promises[frame.to].setdefault(
                 call.request.ballot, []).append(call)
 
-    def reports(self, node: int, ballot: int, slot: int) -> Dict[int, Vote]:
+    def reports(self, node: int, ballot: int, slot: int) -> dict[int, Vote]:
         """The vote in a slot of each peer that has promised the node's
         ballot."""
-        reports: Dict[int, Vote] = {}
+        reports: dict[int, Vote] = {}
         for promise in self._promises[node].get(ballot, ()):
             vote = promise.report(slot)
             if vote is not None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Dict, List, Optional, Sequence
+from typing import Sequence
 
 from conclave import FailedRun, LabReport, Table
 
@@ -15,7 +15,7 @@ def _joined(texts: Sequence[object]) -> str:
     return ", ".join(map(str, dict.fromkeys(texts))) or "-"
 
 
-def _promise(call: Call, slot: int) -> Optional[str]:
+def _promise(call: Call, slot: int) -> str | None:
     """What a granted Prepare says about the slot."""
     assert call.reply
     vote = call.report(slot)
@@ -25,21 +25,21 @@ def _promise(call: Call, slot: int) -> Optional[str]:
             else "no vote")
 
 
-def _promises(calls: List[Call], slot: int) -> str:
+def _promises(calls: list[Call], slot: int) -> str:
     """Nodes with equal reports are listed together."""
-    reports: Dict[int, str] = {}
+    reports: dict[int, str] = {}
     for call in calls:
         if call.grants(PREPARE) and reports.get(
                 call.frame.frm, "not asked") == "not asked":
             reports[call.frame.frm] = _promise(call, slot) or "not asked"
-    nodes: Dict[str, List[int]] = {}
+    nodes: dict[str, list[int]] = {}
     for node, text in sorted(reports.items()):
         nodes.setdefault(text, []).append(node)
     return "; ".join(f"{_joined(ids)}: {text}"
                      for text, ids in nodes.items()) or "-"
 
 
-def _row(ballot: int, calls: List[Call], slot: int) -> List[str]:
+def _row(ballot: int, calls: list[Call], slot: int) -> list[str]:
     own = [call for call in calls if call.request.slot == slot]
     return [
         f"{ballot} of node {calls[0].request_frame.frm}",
@@ -51,11 +51,11 @@ def _row(ballot: int, calls: List[Call], slot: int) -> List[str]:
     ]
 
 
-def state(run: FailedRun) -> Optional[Table]:
+def state(run: FailedRun) -> Table | None:
     kind, slot = run.subject
     if kind != "slot":
         return None
-    by_ballot: Dict[int, List[Call]] = {}
+    by_ballot: dict[int, list[Call]] = {}
     for call in calls_in(run.frames):
         by_ballot.setdefault(call.request.ballot, []).append(call)
     asked, proposing = [], []

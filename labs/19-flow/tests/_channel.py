@@ -6,7 +6,7 @@ So a call may take effect at any moment between its start and its return."""
 from __future__ import annotations
 
 from collections import Counter
-from typing import Dict, List, Optional, Sequence, Tuple, Union
+from typing import Sequence
 
 from conclave import Cluster, Failure, Patience, Table
 
@@ -18,7 +18,7 @@ NODE = 1
 _REST_MS = 20
 
 
-def _by_start(calls: Sequence[Call]) -> List[Call]:
+def _by_start(calls: Sequence[Call]) -> list[Call]:
     return sorted(calls, key=lambda call: call.number)
 
 
@@ -34,7 +34,7 @@ class Channel:
         self.number, self.capacity = number, capacity
         self.queue = journal.queue(number)
         self.sends, self.receives = self.queue.sends, self.queue.receives
-        self._first_failure: Optional[Failure] = None
+        self._first_failure: Failure | None = None
 
     @classmethod
     async def make(cls, c: Cluster, journal: Journal, number: int,
@@ -47,7 +47,7 @@ class Channel:
         return len(self.sends.done) - len(self.receives.done)
 
     @property
-    def waiting(self) -> List[int]:
+    def waiting(self) -> list[int]:
         """The numbers of the calls that wait, oldest first."""
         return sorted([*self.sends.waiting, *self.receives.waiting])
 
@@ -59,7 +59,7 @@ class Channel:
         await order(self._c, NODE, "CONSUME", self.number, count, **options)
         await self.check()
 
-    async def batch(self, *actions: Union[str, int]) -> None:
+    async def batch(self, *actions: str | int) -> None:
         await order(self._c, NODE, "BATCH", self.number, *actions)
         await self.check()
 
@@ -152,12 +152,12 @@ class Channel:
                     else "no receive has returned it", violates="item_order")
 
     @staticmethod
-    def _overtakers(sends: List[Call], takers: Dict[Item, Call]
-                    ) -> List[Tuple[Call, Call]]:
+    def _overtakers(sends: list[Call], takers: dict[Item, Call]
+                    ) -> list[tuple[Call, Call]]:
         """Pairs each send with the one whose item was taken first, of those
         that started after its end."""
         pairs = []
-        first: Optional[Call] = None
+        first: Call | None = None
         later = _by_start([call for call in sends if call.item in takers])
         for call in reversed(sends):
             while later and later[-1].began.position > _end(call):

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, field
-from typing import Iterator, Optional, Tuple
+from typing import Iterator
 
 from conclave import TOLERANCE_MS, Cluster, Failure
 
@@ -75,14 +75,14 @@ class Flow:
         self.may_reopen = False  # the exception of the last step
 
     @property
-    def ends(self) -> Tuple[End, End]:
+    def ends(self) -> tuple[End, End]:
         return self.opener, self.acceptor
 
     def at(self, node: int) -> End:
         return self.opener if node == self.opener.node else self.acceptor
 
 
-def _counterpart(side: Side, index: int) -> Optional[Call]:
+def _counterpart(side: Side, index: int) -> Call | None:
     """The successful call with this index, or a waiting one that is next."""
     if index < len(side.done):
         return side.done[index]
@@ -205,7 +205,7 @@ def check_deadline(c: Cluster, end: End, call: Call, now_ms: float) -> None:
             rule=step("detect-silence"))
 
 
-def delays(producer: End) -> Iterator[Tuple[float, str]]:
+def delays(producer: End) -> Iterator[tuple[float, str]]:
     """For each call of one direction: how long it waited when it no longer had
     to."""
     consumer, window = producer.other, producer.flow.window

@@ -8,7 +8,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Callable, List, Optional, Sequence, Tuple
+from typing import Any, Callable, Sequence
 
 from conclave import Cluster, Failure, Frame, Patience
 
@@ -24,8 +24,8 @@ class Flows(Observer):
     def __init__(self, c: Cluster, is_about_cancelling: bool = False):
         super().__init__(c, is_about_cancelling)
         self._has_stopped_short = False
-        self._storms: Optional[asyncio.Future[None]] = None
-        self._stall: Optional[Failure] = None
+        self._storms: asyncio.Future[None] | None = None
+        self._stall: Failure | None = None
 
     async def __aenter__(self) -> Flows:
         nodes = list(self.journals)
@@ -80,7 +80,7 @@ class Flows(Observer):
     # Commands
 
     async def open(self, node: int, peer: int, window: int,
-                   label: Optional[int] = None, waits: bool = True) -> Flow:
+                   label: int | None = None, waits: bool = True) -> Flow:
         """Without `waits`, the label's remainder by 32 must be the flow's
         number."""
         number = len(self.all)
@@ -111,7 +111,7 @@ class Flows(Observer):
                                 0) + faults.get("jitter_ms", 0) + held_ms
         self.transit_ms = max(self.transit_ms, 2 * longest_ms + 20)
 
-    async def set_lossy_links(self, loss: float, late: Tuple[float, int],
+    async def set_lossy_links(self, loss: float, late: tuple[float, int],
                               **faults: Any) -> None:
         """The losses come with lulls. Otherwise a long row of them could
         silence a correct flow, and make it fail."""
@@ -136,7 +136,7 @@ class Flows(Observer):
 
     # Faults that end flows
 
-    def between(self, one: int, other: int) -> List[Flow]:
+    def between(self, one: int, other: int) -> list[Flow]:
         return [flow for flow in self.all
                 if {one, other} == {flow.opener.node, flow.acceptor.node}]
 
@@ -193,7 +193,7 @@ class Flows(Observer):
     # Waiting
 
     async def until(self, holds: Callable[[], Any], what: str,
-                    flow: Optional[Flow] = None, limit_s: float = PROGRESS_S,
+                    flow: Flow | None = None, limit_s: float = PROGRESS_S,
                     quiet: bool = False) -> None:
         """Fails once no item has moved for `limit_s`, on `flow` if there is
         one."""
@@ -270,7 +270,7 @@ class Flows(Observer):
         await self.until(lambda: end.queue.receives.has_returned(CLOSED),
                          f"a receive at {end} returns CLOSED", end.flow)
 
-    async def traffic(self, ms: float) -> List[Frame]:
+    async def traffic(self, ms: float) -> list[Frame]:
         """The requests and replies of the next milliseconds."""
         await self.c.settle()
         before = len(self.c.frames)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import struct
 from dataclasses import dataclass, field
-from typing import Dict, List, NamedTuple, Optional, Union
+from typing import NamedTuple
 
 from conclave import TOLERANCE_MS, Cluster
 
@@ -56,9 +56,9 @@ class Call:
     item: Item
     began: Moment
     wanted_ms: float  # when the first of a row of cancelled attempts began
-    fired_ms: Optional[float] = None
+    fired_ms: float | None = None
     reason: int = OK  # of its token
-    ended: Optional[Moment] = None
+    ended: Moment | None = None
     outcome: int = OK
     index: int = 0    # how many calls of its side had succeeded before its end
 
@@ -78,11 +78,11 @@ class Side:
 
     verb: str
     queue: Queue
-    done: List[Call] = field(default_factory=list)  # with OK
-    failed: List[Call] = field(default_factory=list)
-    waiting: Dict[int, Call] = field(default_factory=dict)
-    last: Optional[Call] = None  # to return
-    first_failure: Optional[Moment] = None  # when one returned RPC_UNREACHABLE
+    done: list[Call] = field(default_factory=list)  # with OK
+    failed: list[Call] = field(default_factory=list)
+    waiting: dict[int, Call] = field(default_factory=dict)
+    last: Call | None = None  # to return
+    first_failure: Moment | None = None  # when one returned RPC_UNREACHABLE
 
     def has_returned(self, *outcomes: int) -> bool:
         return self.last is not None and self.last.outcome in outcomes
@@ -99,7 +99,7 @@ class Queue:
     def __init__(self) -> None:
         self.sends = Side("send", self)
         self.receives = Side("receive", self)
-        self.closed: Optional[Moment] = None
+        self.closed: Moment | None = None
 
 
 class Accept(NamedTuple):
@@ -115,10 +115,10 @@ class Journal:
 
     def __init__(self, c: Cluster, node: int):
         self._c, self._node = c, node
-        self._queues: Dict[int, Queue] = {}
-        self._calls: Dict[int, Call] = {}
+        self._queues: dict[int, Queue] = {}
+        self._calls: dict[int, Call] = {}
         self._position = 0
-        self._offset_ms: Optional[float] = None
+        self._offset_ms: float | None = None
         self.read_ms = c.now_ms()  # It is complete up to this time.
 
     def queue(self, number: int) -> Queue:
@@ -126,9 +126,9 @@ class Journal:
             self._queues[number] = Queue()
         return self._queues[number]
 
-    async def read(self) -> List[Union[Call, Accept]]:
+    async def read(self) -> list[Call | Accept]:
         """The calls that have returned since the last reading, and accepts."""
-        news: List[Union[Call, Accept]] = []
+        news: list[Call | Accept] = []
         remaining = 1
         while remaining:
             self.read_ms = self._c.now_ms()
@@ -145,7 +145,7 @@ class Journal:
         return news
 
     def _add(self, moment: Moment, item: Item, kind: int, queue_number: int,
-             outcome: int, number: int) -> Union[Call, Accept, None]:
+             outcome: int, number: int) -> Call | Accept | None:
         queue = self.queue(queue_number)
         if kind == _ACCEPT:
             return Accept(self._node, queue_number, number, queue, moment.ms)
@@ -208,7 +208,7 @@ def describe_item(item: Item, sends: Side) -> str:
     return f"another item, of size {item.size}"
 
 
-async def order(c: Cluster, node: int, *words: Union[str, int],
+async def order(c: Cluster, node: int, *words: str | int,
                 quiet: bool = False, **options: int) -> None:
     """Gives a command that must succeed; the options are a job's."""
     pairs = [word for option in options.items() for word in option]

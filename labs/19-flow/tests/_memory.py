@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Dict, NamedTuple
+from typing import NamedTuple
 
 from conclave import Cluster, Failure, coroutines
 
@@ -80,7 +80,7 @@ async def _heap(c: Cluster, node: int) -> Heap:
     return Heap(blocks, peak_bytes, await coroutines(c, node))
 
 
-async def heaps(c: Cluster) -> Dict[int, Heap]:
+async def heaps(c: Cluster) -> dict[int, Heap]:
     """The lowest of a few samples, because calls in flight hold blocks too."""
     samples = []
     for _ in range(4):
@@ -89,7 +89,7 @@ async def heaps(c: Cluster) -> Dict[int, Heap]:
     return dict(zip(c.ids, map(min, zip(*samples))))
 
 
-async def check_no_growth(c: Cluster, before: Dict[int, Heap],
+async def check_no_growth(c: Cluster, before: dict[int, Heap],
                           what: str) -> None:
     for node, heap in (await heaps(c)).items():
         blocks = heap.blocks - before[node].blocks

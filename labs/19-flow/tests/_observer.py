@@ -6,7 +6,6 @@ only after the next reading, when its causes on the other node are known."""
 from __future__ import annotations
 
 import math
-from typing import Dict, List, Optional, Tuple
 
 from conclave import Cluster, Failure, Table
 
@@ -21,19 +20,19 @@ _MAX_ROWS = 12
 class Observer:
     def __init__(self, c: Cluster, is_about_cancelling: bool):
         self.c = c
-        self.all: List[Flow] = []
+        self.all: list[Flow] = []
         self.transit_ms = 0  # the longest that a message can take
         self._is_about_cancelling = is_about_cancelling
         self._has_cancelled_badly = False
         self.journals = {node: Journal(c, node) for node in c.ids
                          if c.alive(node)}
-        self._ends: Dict[Queue, End] = {}
-        self._unchecked: List[Call] = []
-        self._undecided: List[Call] = []
+        self._ends: dict[Queue, End] = {}
+        self._unchecked: list[Call] = []
+        self._undecided: list[Call] = []
         self.progress = 0  # rises with each accept, item and end
-        self.subject: Optional[Flow] = None  # of the current check
+        self.subject: Flow | None = None  # of the current check
 
-    async def conclude(self, error: Optional[Failure]) -> None:
+    async def conclude(self, error: Failure | None) -> None:
         """A violation of a safety rule replaces any other failure."""
         subject = self.subject
         try:
@@ -81,7 +80,7 @@ class Observer:
                                    f"a {call.side.verb} at {end}")
                 self._has_cancelled_badly = False
 
-    async def _check_safety(self) -> List[Call]:
+    async def _check_safety(self) -> list[Call]:
         """Returns the calls that it has checked for the first time."""
         calls, self._unchecked = self._unchecked, []
         await self.read()
@@ -122,7 +121,7 @@ class Observer:
         self.bind(flow.acceptor, accept.queue)
         self.progress += 1
 
-    def _refuse(self, accept: Accept, flows: List[Flow]) -> None:
+    def _refuse(self, accept: Accept, flows: list[Flow]) -> None:
         node, when = accept.node, f"at {seconds(accept.ms)}"
         if not flows:
             expected = (f"node {node} calls flow_accepted with the label that "
@@ -146,7 +145,7 @@ class Observer:
         end.queue, end.exists = queue, True
         self._ends[queue] = end
 
-    def table(self, subject: Optional[Flow]) -> Optional[Table]:
+    def table(self, subject: Flow | None) -> Table | None:
         """Each direction of the flow that a check is about, or of all
         flows."""
         rows = [_row(end) for flow in ([subject] if subject else self.all)
@@ -158,7 +157,7 @@ class Observer:
         return Table(header, rows[:_MAX_ROWS], note) if rows else None
 
 
-def _row(producer: End) -> Tuple[str, ...]:
+def _row(producer: End) -> tuple[str, ...]:
     def state(end: End, text: object) -> str:
         if end.is_lost:
             return "crashed"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Dict, List
 
 from conclave import backlogs
 
@@ -87,7 +86,7 @@ class Applications:
 
     def __init__(self, flows: Flows, closes: bool):
         self._flows, self._rng, self._closes = flows, flows.c.rng, closes
-        self._directions: List[_Direction] = []
+        self._directions: list[_Direction] = []
         # Most flows join the first two.
         self.nodes = self._rng.sample(flows.c.ids, 3)
 
@@ -106,7 +105,7 @@ class Applications:
         for number in range(count):
             await self.open(one, third if number == 1 else other)
 
-    def _habits(self, count: int) -> Dict[str, int]:
+    def _habits(self, count: int) -> dict[str, int]:
         rng = self._rng
         habits = {"after": rng.choice([0, 0, 0, 0, 300, 2000, _LATE_MS]),
                   "pause": rng.choice([0, 0, 7, 60, 1500])}
@@ -152,7 +151,7 @@ class Applications:
                             if flow.opener.may_fail_ms > flows.c.now_ms()],
                            PROGRESS_S * 1000)
 
-    def _survivors(self) -> List[End]:
+    def _survivors(self) -> list[End]:
         return [end for flow in self._flows.all for end in flow.ends
                 if self._closes and end.is_running]
 

@@ -1,6 +1,5 @@
 """Part A: channels."""
 
-from typing import List, Union
 
 from conclave import Cluster, backlogs, test
 
@@ -86,9 +85,9 @@ async def fan_in_and_out(c: Cluster) -> None:
 
 
 def _actions(c: Cluster, channel: Channel,
-             favorite: str) -> List[Union[str, int]]:
+             favorite: str) -> list[str | int]:
     """Cancels mostly the calls whose turn is next."""
-    actions: List[Union[str, int]] = []
+    actions: list[str | int] = []
     for _ in range(c.rng.randint(1, 5)):
         action = c.rng.choice(["send", "receive", favorite, "cancel", "yield"])
         if action != "cancel":

@@ -1,6 +1,5 @@
 """Part D: half-close, keepalive and restarts."""
 
-from typing import List
 
 from conclave import Cluster, test
 
@@ -108,7 +107,7 @@ async def random_closes(c: Cluster) -> None:
 
 
 async def _open_in_every_state(flows: Flows, node: int,
-                               peer: int) -> List[End]:
+                               peer: int) -> list[End]:
     """Returns the node's ends. Their calls can end only by the peer's
     doing."""
     ends = []
@@ -135,7 +134,7 @@ async def _open_in_every_state(flows: Flows, node: int,
     return ends
 
 
-async def _check_failed(flows: Flows, ends: List[End]) -> None:
+async def _check_failed(flows: Flows, ends: list[End]) -> None:
     """Waits for the calls that are running. Then each end makes new ones."""
     def has_failed(end: End) -> bool:
         sides = end.queue.sends, end.queue.receives

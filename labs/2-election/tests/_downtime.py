@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Sequence
 
 from conclave import (PERCENTS, Cluster, Curve, Failure, Measurement, Method,
                       percentiles, recorded, test)
@@ -26,7 +26,7 @@ _PUBLISHED = {"1 node down": (379, 423, 563, 1007),
               "2 nodes down": (387, 469, 1074, 1933)}
 
 
-def _chosen_range() -> Optional[Tuple[int, int]]:
+def _chosen_range() -> tuple[int, int] | None:
     """Returns None for a bad value, which must not disturb other tests."""
     text = os.environ.get("TIMEOUTS", "").strip()
     found = re.fullmatch(r"(\d{1,5}) *[-–] *(\d{1,5})(?: *ms)?", text)
@@ -35,14 +35,14 @@ def _chosen_range() -> Optional[Tuple[int, int]]:
     return None if text else _THESIS_RANGE
 
 
-def _config(low_ms: int, high_ms: int) -> Dict[str, int]:
+def _config(low_ms: int, high_ms: int) -> dict[str, int]:
     heartbeat_ms = low_ms // 2  # the most that a node accepts
     return {"election_min_ms": low_ms, "election_max_ms": high_ms,
             "heartbeat_ms": heartbeat_ms, "rpc_timeout_ms": heartbeat_ms - 1,
             "store_sync_ms": 0}
 
 
-async def _downtimes(c: Cluster) -> Dict[str, List[float]]:
+async def _downtimes(c: Cluster) -> dict[str, list[float]]:
     """Returns the times without a leader, for each setting of _PUBLISHED."""
     old_leader = await c.peer(_OLD_LEADER)
     await c.start()
@@ -52,7 +52,7 @@ async def _downtimes(c: Cluster) -> Dict[str, List[float]]:
         for other in sorted(c.nodes.keys() - {node}):
             await c.link(node, other, delay_ms=30, jitter_ms=10)
     term = 0
-    times: Dict[str, List[float]] = {}
+    times: dict[str, list[float]] = {}
     for setting in _PUBLISHED:
         if times:
             del streams[4]
@@ -74,7 +74,7 @@ async def _downtimes(c: Cluster) -> Dict[str, List[float]]:
 
 
 async def _until_led(c: Cluster, term: int, end_ms: float, end_frames: int
-                     ) -> Optional[float]:
+                     ) -> float | None:
     """Returns the time until the first heartbeat of a later term."""
     start_ms = c.now_ms()
     while c.now_ms() < end_ms and len(c.frames) < end_frames:
@@ -93,7 +93,7 @@ def _row(label: str, times: Sequence[float]) -> str:
     return f"  {label:<30}{cells or '  no leader was elected'}"
 
 
-def _shown(times: Sequence[float]) -> List[float]:
+def _shown(times: Sequence[float]) -> list[float]:
     return [ms for ms, percent in zip(times, PERCENTS) if percent in _SHOWN]
 
 

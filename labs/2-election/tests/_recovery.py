@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Optional
+from typing import Any
 
 from conclave import BUDGET_MS, Cluster, Failure, Seat
 
@@ -13,7 +13,7 @@ _PAUSE_MS = 500
 
 
 async def reply_or_exit(c: Cluster, seat: Seat, method: int, **fields: Any
-                        ) -> Optional[Dict[str, Any]]:
+                        ) -> dict[str, Any] | None:
     """Returns node 1's reply, which may be an error, or None if the node has
     exited. Silence is a failure, and no deadline ends the handler's waits."""
     if not c.alive(1):
@@ -31,7 +31,7 @@ async def reply_or_exit(c: Cluster, seat: Seat, method: int, **fields: Any
 
 
 async def success_or_exit(c: Cluster, seat: Seat, method: int, **fields: Any
-                          ) -> Optional[Dict[str, Any]]:
+                          ) -> dict[str, Any] | None:
     """The same, but repeats the request until its outcome is OK."""
     for _ in range(_ATTEMPTS):
         reply = await reply_or_exit(c, seat, method, **fields)

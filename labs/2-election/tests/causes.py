@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
-from typing import Any, Callable, Optional, Tuple
+from typing import Any, Callable
 
 import conclave
 from conclave import Cluster, Failure, Method
@@ -26,7 +26,7 @@ HINT = ("Choose each timeout between node_config()->election_min_ms and "
         "fixed 150 to 300 ms is wrong here.")
 
 
-async def _early_election(c: Cluster) -> Optional[Tuple[int, str]]:
+async def _early_election(c: Cluster) -> tuple[int, str] | None:
     """A node that campaigned before any timeout can have expired, and the
     evidence. The factor 2 allows for clocks that drift during the test."""
     fastest = max([1, *c.spec.clocks.values()])

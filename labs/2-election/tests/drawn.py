@@ -7,7 +7,6 @@ and from when to when it may stand for election.
 from __future__ import annotations
 
 from math import inf
-from typing import Dict, List, Optional, Tuple
 
 from conclave import TOLERANCE_MS, Cluster, Frame, Method, Patience
 
@@ -28,16 +27,16 @@ LOGS = [*BEHIND, (3, 2), (4, 2), (1, 3)]
 class Model:
     """What node 1 is, by all that it has been told."""
 
-    def __init__(self, c: Cluster, seats: List[Seat]):
+    def __init__(self, c: Cluster, seats: list[Seat]):
         self.c, self.rng, self.seats = c, c.rng, seats
         self.term = LOG[-1]
-        self.vote: Optional[int] = None
+        self.vote: int | None = None
         self.leads = False
-        self.logs: Dict[Tuple[int, int], Tuple[int, int]] = {}  # of candidates
-        self.leaders: Dict[int, int] = {}   # of each term that had one
-        self.reigns: Dict[int, Tuple[float, float]] = {}    # of node 1
-        self.yielded: Dict[int, float] = {}  # when, in terms that it stood in
-        self.waits_ms: List[float] = []      # from a leader's word to standing
+        self.logs: dict[tuple[int, int], tuple[int, int]] = {}  # of candidates
+        self.leaders: dict[int, int] = {}   # of each term that had one
+        self.reigns: dict[int, tuple[float, float]] = {}    # of node 1
+        self.yielded: dict[int, float] = {}  # when, in terms that it stood in
+        self.waits_ms: list[float] = []      # from a leader's word to standing
         self.checked = 0, -1                 # term and leader last asked for
         self.has_just_voted = False          # no heartbeat since its last vote
 
@@ -70,7 +69,7 @@ class Model:
 
     # What others do
 
-    async def ask(self, above: Optional[int] = None) -> None:
+    async def ask(self, above: int | None = None) -> None:
         """Somebody wants its vote."""
         seat, since_ms = self.rng.choice(self.seats), self.c.now_ms()
         term = self.term + (self.rng.choice((-1, 0, 0, 0, 1, 1, JUMP))
@@ -96,7 +95,7 @@ class Model:
             self.restart_timer(since_ms, f"it voted for node {seat.id}")
             self.from_ms = min(self.from_ms, may_run_on)
 
-    async def beat(self, above: Optional[int] = None) -> None:
+    async def beat(self, above: int | None = None) -> None:
         """Somebody leads, or has led."""
         since_ms = self.c.now_ms()
         term = self.term + (self.rng.choice((-1, 0, 0, 0, 1, 3))
@@ -138,7 +137,7 @@ class Model:
 
     async def stand(self) -> None:
         """Nobody speaks: it stands for election, and is answered."""
-        asked: Dict[int, Frame] = {}
+        asked: dict[int, Frame] = {}
         for seat in self.seats:
             request = await seat.asked_for_vote(SOON_S)
             patience = Patience(SOON_S)
@@ -161,7 +160,7 @@ class Model:
         self.c.note(f"node 1 requests votes in term {self.term}")
         await self.answer(asked)
 
-    async def answer(self, asked: Dict[int, Frame]) -> None:
+    async def answer(self, asked: dict[int, Frame]) -> None:
         """Some peers answer a campaign. Or all refuse it, just in time."""
         term, votes = self.term, 1
         is_lost = self.rng.random() < 0.25
@@ -261,7 +260,7 @@ class Model:
     def check_all_requests(self) -> None:
         """Of the whole test: who is led asks for no vote, who does not lead
         sends no heartbeats, and timeouts are drawn."""
-        def sent(method: int) -> List[Frame]:
+        def sent(method: int) -> list[Frame]:
             return [one for one in requests(self.c, method) if one.frm == 1]
 
         for one in sent(Method.REQUEST_VOTE):

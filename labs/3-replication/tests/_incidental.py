@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, List, Optional, Sequence, Tuple
+from typing import Any, Sequence
 
 from conclave import Cluster, Follower
 
 from ._refusals import check_refused_unsent
 
-_Entry = Tuple[int, bytes]
+_Entry = tuple[int, bytes]
 _STAND_IN = b"in place of a no-op"
 _WITHOUT_STAND_IN = ("sends_heartbeats", "commits", "begins_with_no_op")
 
@@ -52,13 +52,13 @@ async def _supply_no_op(c: Cluster, seats: Sequence[Follower], term: int
         await begins()
 
 
-def _as_no_ops(log: Sequence[_Entry]) -> List[_Entry]:
+def _as_no_ops(log: Sequence[_Entry]) -> list[_Entry]:
     """The log that a leader with no-ops would have."""
     return [(term, b"" if data == _STAND_IN else data) for term, data in log]
 
 
 async def _check_lost(c: Cluster, asked: "asyncio.Future[Any]", expected: str,
-                      hint: Optional[str] = None) -> None:
+                      hint: str | None = None) -> None:
     """A deposed leader must not acknowledge a proposal. It must not deny an
     entry that it has sent either. What else it tells the client, and when, is
     incidental. The hint is for an acknowledgement."""

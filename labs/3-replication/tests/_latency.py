@@ -10,7 +10,7 @@ import asyncio
 import itertools
 import random
 from statistics import mean
-from typing import List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 from conclave import Cluster, Curve, Measurement, percentiles, recorded, test
 
@@ -47,7 +47,7 @@ async def _prepare(c: Cluster, near_ms: int, far_ms: int) -> _Network:
 
 
 async def _load(c: Cluster, leader: int, per_second: int, count: int,
-                read_share: float = 0) -> List[Command]:
+                read_share: float = 0) -> list[Command]:
     """Sends each command at its time, whether or not others have returned."""
     async def send(number: int, is_read: bool) -> Command:
         start_ms = c.now_ms()
@@ -115,7 +115,7 @@ def _measurement(c: Cluster, network: _Network, commands: Sequence[Command],
                f"target for the mean: {target_ms} ms": target_ms})
 
 
-def _table(*columns: Sequence[float]) -> List[str]:
+def _table(*columns: Sequence[float]) -> list[str]:
     lines = [f"{'mean, in ms':<16}{'yours':>10}{'reference':>11}{'bound':>8}"]
     for label, (own, reference, bound) in (*zip(_PLACES, zip(*columns)),
                                            ("total", map(sum, columns))):

@@ -12,13 +12,13 @@ and its request divide the time into four places:
 from __future__ import annotations
 
 import math
-from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import NamedTuple, Sequence
 
 from conclave import Cluster, Frame, Method
 
 _ROUNDING_MS = 0.002
 
-Places = Tuple[float, float, float, float]
+Places = tuple[float, float, float, float]
 
 
 class Command(NamedTuple):
@@ -47,17 +47,17 @@ class Call(NamedTuple):
                 + self.returned_ms - self.replied_ms)
 
 
-def _sent_ms(frame: Optional[Frame]) -> float:
+def _sent_ms(frame: Frame | None) -> float:
     return frame.time_us / 1000 if frame else math.inf
 
 
-def _delivered_ms(frame: Optional[Frame]) -> float:
+def _delivered_ms(frame: Frame | None) -> float:
     if frame and frame.delivered_us:
         return frame.delivered_us[0] / 1000
     return math.inf
 
 
-def calls_of(c: Cluster, leader: int) -> List[Call]:
+def calls_of(c: Cluster, leader: int) -> list[Call]:
     """Returns the leader's calls, in the order of their replies."""
     frames = {(frame.type, frame.stream, frame.call_id): frame
               for frame in c.frames if frame.dialler == leader}
@@ -83,7 +83,7 @@ def calls_of(c: Cluster, leader: int) -> List[Call]:
 
 def check_in_flight(c: Cluster, calls: Sequence[Call]) -> int:
     """Returns the most requests that were in flight to one follower."""
-    ends: Dict[int, List[float]] = {}
+    ends: dict[int, list[float]] = {}
     most, peer = 0, 0
     for call in sorted(calls, key=lambda call: call.sent_ms):
         ends[call.peer] = [call.ended_ms, *(

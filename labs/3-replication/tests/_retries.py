@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from typing import (Any, AsyncIterator, Awaitable, Callable, Dict, Sequence,
-                    Tuple)
+from typing import Any, AsyncIterator, Awaitable, Callable, Sequence
 
 from conclave import FAILED, Cluster, ErrorReply, Failure, Proposal, Seat
 
@@ -20,7 +19,7 @@ _RETRIES = 3
 _KEEP_WAITING = ("While the node leads, a caller waits for its result or for "
                  "its own cancel token. Do not end the wait after a failed "
                  "call or with a timer.")
-_Entry = Tuple[int, bytes]
+_Entry = tuple[int, bytes]
 _Retry = Callable[[], Awaitable[object]]  # It fails with False or a Failure.
 
 
@@ -109,7 +108,7 @@ async def _give(seat: Seat, term: int, prev: int = 0, prev_term: int = 0,
 
 async def _offer(seat: Seat, term: int, prev: int = 0, prev_term: int = 0,
                  entries: Sequence[_Entry] = (), commit: int = 0
-                 ) -> Dict[str, Any]:
+                 ) -> dict[str, Any]:
     """Like Seat.append, but an error counts as a rejection."""
     try:
         return await seat.append(term, prev, prev_term, entries, commit)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from typing import List, Tuple
 
 from conclave import Cluster, Seat, sit, test
 
@@ -13,7 +12,7 @@ from .words import CALM, check_applied_are, entries, until_applied
 _HINT = "Compacted entries always match. Read and skip them."
 
 
-async def _repeat(c: Cluster, leader: Seat, log: List[Tuple[int, bytes]],
+async def _repeat(c: Cluster, leader: Seat, log: list[tuple[int, bytes]],
                   base: int) -> None:
     """Node 1 has acknowledged the log. Late requests start before its base."""
     for prev, end in (base - 1, base + 1), (base - 1, base - 1), (0, 0), \

@@ -7,15 +7,15 @@ only with what holds in every order, and with the disk as it is just then.
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 from conclave import Cluster, Method, Seat, sit, test
 
 from .words import (APPEND_2, CALM, DURABLE, REPLY, check_applied_are,
                     entries, until_applied)
 
-Log = List[Tuple[int, bytes]]
-Request = Tuple[int, Dict[str, Any]]  # method, fields
+Log = list[tuple[int, bytes]]
+Request = tuple[int, dict[str, Any]]  # method, fields
 
 SYNC_MS = 200        # the disk needs so long, or up to twice as long
 PATIENT_MS = 60_000  # the budget of a caller that waits for its answer
@@ -24,7 +24,7 @@ PATIENT_MS = 60_000  # the budget of a caller that waits for its answer
 class Leaders:
     """Nodes 2 and 3, which lead in turn, and the logs that they had."""
 
-    def __init__(self, c: Cluster, seats: List[Seat], log: Log):
+    def __init__(self, c: Cluster, seats: list[Seat], log: Log):
         self.c, self.rng, self.seats = c, c.rng, seats
         self.term = log[-1][0]            # the latest that was led
         self.logs = {self.term: log}      # of each term's leader
@@ -47,7 +47,7 @@ class Leaders:
         self.seat[self.term] = self.rng.choice(self.seats)
         self.commit[self.term] = self.rng.choice((commit, commit, len(log)))
 
-    def draw(self) -> Tuple[Seat, Request]:
+    def draw(self) -> tuple[Seat, Request]:
         """A request of a new leader, the present one or an earlier one; or of
         a candidate that cannot win."""
         rng = self.rng
@@ -67,7 +67,7 @@ class Leaders:
             entries=log[prev:prev + rng.choice((0, 1, 2, 9))],
             leader_commit=self.commit[term]))
 
-    async def check(self, asked: Dict[str, Any], msg: Dict[str, Any]) -> None:
+    async def check(self, asked: dict[str, Any], msg: dict[str, Any]) -> None:
         """The answer to an AppendEntries, which has just come."""
         term, prev = asked["term"], asked["prev_log_index"]
         if not msg["success"]:
@@ -90,7 +90,7 @@ class Leaders:
                               "replaced or truncated since then.",
                          violates="durable")
 
-    async def hear(self, seat: Seat, calls: Dict[int, Request],
+    async def hear(self, seat: Seat, calls: dict[int, Request],
                    count: int) -> None:
         """Takes answers until `count` patient callers have theirs."""
         while count > 0:
@@ -112,7 +112,7 @@ class Leaders:
     async def burst(self) -> None:
         """Eight requests, none of which waits for an earlier one."""
         drawn = [self.draw() for _ in range(8)]
-        calls: Dict[Seat, Dict[int, Request]] = {one: {} for one in self.seats}
+        calls: dict[Seat, dict[int, Request]] = {one: {} for one in self.seats}
 
         async def send() -> None:
             for seat, (method, fields) in drawn:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterator, Tuple
+from typing import Iterator
 
 from conclave import Cluster, Region
 
-_Image = Dict[str, bytes]
+_Image = dict[str, bytes]
 
 
 def _overwritten(image: _Image, region: Region, data: bytes = b"") -> _Image:
@@ -17,7 +17,7 @@ def _overwritten(image: _Image, region: Region, data: bytes = b"") -> _Image:
 
 
 def _corruptions(c: Cluster, image: _Image, region: Region
-                 ) -> Iterator[Tuple[str, _Image]]:
+                 ) -> Iterator[tuple[str, _Image]]:
     """Yields descriptions and images, each with damage inside the region."""
     name, start, end = region
 
@@ -48,7 +48,7 @@ def _corruptions(c: Cluster, image: _Image, region: Region
 
 
 def _header_flips(image: _Image, region: Region
-                  ) -> Iterator[Tuple[str, _Image]]:
+                  ) -> Iterator[tuple[str, _Image]]:
     """Like _corruptions, with a flip in each of the region's first words."""
     name, start, end = region
     for at in range(start, end, 4)[:10]:

@@ -7,7 +7,6 @@ recovers its entries.
 from __future__ import annotations
 
 import struct
-from typing import Dict, List, Tuple
 
 from conclave import Cluster, Method, Region
 
@@ -131,7 +130,7 @@ async def cancelled_caller(c: Cluster) -> None:
     await two.answer_to(storing)
 
 
-async def _short_log(c: Cluster) -> Tuple[Dict[str, bytes], List[int]]:
+async def _short_log(c: Cluster) -> tuple[dict[str, bytes], list[int]]:
     """Stores three entries. Returns the disk and the offsets of the batches,
     or no offsets unless they are in one segment of the suggested format."""
     two, = await sit(c, 2)
@@ -141,7 +140,7 @@ async def _short_log(c: Cluster) -> Tuple[Dict[str, bytes], List[int]]:
     data = image.get(_FIRST, b"")
     if _header_fault(image):
         return image, []
-    offsets: List[int] = []
+    offsets: list[int] = []
     at = 0
     while data.startswith(b"CWL1", at):
         offsets.append(at)
@@ -152,8 +151,8 @@ async def _short_log(c: Cluster) -> Tuple[Dict[str, bytes], List[int]]:
     return image, []
 
 
-async def _check_rejected(c: Cluster, image: Dict[str, bytes],
-                          offsets: List[int], field: str, hint: str) -> None:
+async def _check_rejected(c: Cluster, image: dict[str, bytes],
+                          offsets: list[int], field: str, hint: str) -> None:
     """Changes a field in the headers at these offsets."""
     data = bytearray(image[_FIRST])
     for at in offsets:

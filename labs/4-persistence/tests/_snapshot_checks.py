@@ -10,7 +10,6 @@ import asyncio
 import functools
 import itertools
 import struct
-from typing import Dict, List, Set
 
 from conclave import RESTORE, Cluster, Method, test, try_start
 
@@ -35,13 +34,13 @@ _RECEIVED = "snapshot.received"
 _LEFTOVER = b"~" * 2000
 
 
-async def _holding(c: Cluster, mark: bytes) -> Dict[str, bytes]:
+async def _holding(c: Cluster, mark: bytes) -> dict[str, bytes]:
     """Returns the durable files that contain these bytes."""
     return {name: data for name, data in (await c.disk.image(1)).items()
             if mark in data}
 
 
-async def _apply(c: Cluster, two: Seat, book: List[bytes],
+async def _apply(c: Cluster, two: Seat, book: list[bytes],
                  prev: int = 0) -> None:
     """The follower stores and applies the commands after `prev`, in term 2."""
     for last, data in enumerate(book[prev:], prev):
@@ -57,7 +56,7 @@ async def _restores(c: Cluster, index: int, term: int) -> bool:
                for act in latest_life(c, 1))
 
 
-async def _start_with(c: Cluster, names: List[str]) -> Seat:
+async def _start_with(c: Cluster, names: list[str]) -> Seat:
     """Restarts the follower with partial snapshots under these names."""
     await c.power_cut(1)
     await _replace_disk(c, f"a crash has left {' and '.join(names)}", {
@@ -65,7 +64,7 @@ async def _start_with(c: Cluster, names: List[str]) -> Seat:
     return (await sit_again(c, 2, 3))[0]
 
 
-def _fault_of(files: Dict[str, bytes], book: List[bytes]) -> str:
+def _fault_of(files: dict[str, bytes], book: list[bytes]) -> str:
     """Says what is wrong with the file of a snapshot of term 2, if
     anything."""
     whole = [data
@@ -198,7 +197,7 @@ async def snapshot_before_compaction(c: Cluster) -> None:
     """A follower has an uncommitted entry after those in its snapshot. Each
     sync of the snapshot in turn fails, or is followed by a power failure."""
     two, _ = await sit(c, 2, 3)
-    book: List[bytes] = []
+    book: list[bytes] = []
     for turn in range(12):
         book += commands(f"turn {turn}.", 2)
         await _apply(c, two, book[:-1], len(book) - 2)
@@ -327,7 +326,7 @@ async def last_segment_stays(c: Cluster) -> None:
     starts a new segment, and the node crashes. The crash keeps all
     removals."""
     two, _ = await sit(c, 2, 3)
-    book: List[bytes] = []
+    book: list[bytes] = []
     for count, sync in itertools.product(range(2, 6), range(1, 10)):
         await c.disk.set(1, sync_us=4000, names=255)
         book += commands(f"{count}.{sync}.", count + 1, 3000)
@@ -352,8 +351,8 @@ async def both_leftovers_removed(c: Cluster) -> None:
     with both, before and after its first snapshot. A name that it never
     removes is not one of its own."""
     await c.disk.set(1, through=1)
-    removed: Set[str] = set()
-    remained: Dict[str, str] = {}
+    removed: set[str] = set()
+    remained: dict[str, str] = {}
     for when in "before", "after":
         for names in [_TEMPORARY], [_RECEIVED], [_TEMPORARY, _RECEIVED]:
             two = await _start_with(c, names)

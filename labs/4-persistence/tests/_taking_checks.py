@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, List
+from typing import Any
 
 from conclave import SNAPSHOT, Cluster
 
@@ -22,7 +22,7 @@ _OPERATIONS = 10    # of a small snapshot
 _MEMORY = _TASK + "8a: never hold a second copy of the whole state"
 
 
-async def _take_large_snapshot(c: Cluster) -> List[bytes]:
+async def _take_large_snapshot(c: Cluster) -> list[bytes]:
     """The state is padding that needs no memory, so any copy stands out."""
     two, _ = await sit(c, 2, 3)
     book = commands("entry ", 2)
@@ -61,7 +61,7 @@ async def read_in_pieces(c: Cluster) -> None:
                                   "also when you verify the file.")
 
 
-async def _check_file(c: Cluster, book: List[bytes], hint: str) -> None:
+async def _check_file(c: Cluster, book: list[bytes], hint: str) -> None:
     """Some file holds this snapshot. Its name need not be durable."""
     await c.disk.set(1, through=1)
     await c.disk.set(1, through=0)
@@ -120,7 +120,7 @@ async def snapshot_errors_are_returned(c: Cluster) -> None:
 async def publishing_is_atomic(c: Cluster) -> None:
     """A second snapshot stops at each disk operation in turn, which fails.
     The disk keeps what was done until then. Another SNAPSHOT follows."""
-    book: List[bytes] = []
+    book: list[bytes] = []
     for operation in range(1, _OPERATIONS + 1):
         two, _ = await sit_again(c, 2, 3)
         book += commands(f"turn {operation}.", 3)

@@ -7,7 +7,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import struct
-from typing import Any, Dict, Optional, Set
+from typing import Any
 
 from conclave import RESTORE, SNAPSHOT, START, Cluster, Failure, Method
 
@@ -84,14 +84,14 @@ class Leader:
         self.top = 0               # the last entry that it was sent in any way
         self.has_no_ops = False    # entries are empty: the state stays
         self.same_state = b""      # if set, the state of every transfer
-        self.sizes: Dict[int, int] = {}  # of large entries, by their index
+        self.sizes: dict[int, int] = {}  # of large entries, by their index
         self.may_end = False       # its disk has had a fault in this life
         self.named = 0             # the highest term in its answers
         self.stored = 0            # the last entry that it has said it holds
         self.taken = 0             # the last one before a SNAPSHOT that was OK
         self.applied = 0           # in this life
         self.began_with = 0        # the first snapshot restored in this life
-        self._states: Dict[int, Set[bytes]] = {}  # summaries, by their entry
+        self._states: dict[int, set[bytes]] = {}  # summaries, by their entry
         self._acts = 0             # that have been looked at
         self._seat_ids = 2, 3
 
@@ -107,7 +107,7 @@ class Leader:
     # Requests
 
     async def ask(self, seat: Seat, method: int, what: str, **fields: Any
-                  ) -> Optional[Dict[str, Any]]:
+                  ) -> dict[str, Any] | None:
         """A request's answer. None: an error; after a fault also silence."""
         if not self.c.alive(1):
             return None
@@ -145,7 +145,7 @@ class Leader:
         return self.stored > prev
 
     def transfer(self, last: int, state: bytes, chunks: int,
-                 seat: Optional[Seat] = None) -> Transfer:
+                 seat: Seat | None = None) -> Transfer:
         """A snapshot up to an entry, of which nothing is sent yet."""
         self.top = max(self.top, last)
         self._states.setdefault(last, set()).add(summary_of(state))
@@ -153,7 +153,7 @@ class Leader:
                         -(-len(state) // chunks))
 
     async def send_bytes(self, it: Transfer, start: int, end: int
-                         ) -> Optional[Dict[str, Any]]:
+                         ) -> dict[str, Any] | None:
         """Any chunk: the answer."""
         return await self.ask(
             it.seat, Method.INSTALL_SNAPSHOT, f"bytes {start} to {end} of "

@@ -3,7 +3,6 @@ chunks that are drawn to try it."""
 
 from __future__ import annotations
 
-from typing import List, Optional, Tuple
 
 from conclave import Cluster
 
@@ -19,12 +18,12 @@ class Model(Leader):
         super().__init__(c)
         if not set(self._seat_ids) <= set(c.spec.peers):
             self._seat_ids = c.spec.peers[0], c.spec.peers[1]
-        self.sent: List[Transfer] = []      # all, in their order
-        self.under_way: Optional[Transfer] = None
+        self.sent: list[Transfer] = []      # all, in their order
+        self.under_way: Transfer | None = None
         self.has_bytes = 0                  # of that one
 
     def foresee(self, it: Transfer, start: int, end: int
-                ) -> Tuple[int, int, str]:
+                ) -> tuple[int, int, str]:
         """Takes a chunk of the current term: next_offset, by which step, and
         why."""
         former = self.under_way

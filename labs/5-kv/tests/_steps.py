@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Callable, List
+from typing import Any, Callable
 
 from conclave import Cluster, describe, describe_reply, encode_command, test
 
@@ -31,7 +31,7 @@ def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any],
                 **{"nodes": 1, "config": ALONE, **spec})
 
 
-async def _no_asks(c: Cluster, turn: int) -> List[Ask]:
+async def _no_asks(c: Cluster, turn: int) -> list[Ask]:
     return []
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import itertools
 import re
-from typing import Any, Iterator, List, NamedTuple, Optional
+from typing import Any, Iterator, NamedTuple
 
 from conclave import (Cluster, RespError, describe, describe_reply, difference,
                       encode_command, subject_of)
@@ -22,7 +22,7 @@ _KEY = object()  # stands for a case's key
 
 
 class _Case(NamedTuple):
-    before: Optional[bytes]  # None: the key does not exist
+    before: bytes | None  # None: the key does not exist
     write: Words
 
 
@@ -44,14 +44,14 @@ def _cases() -> Iterator[_Case]:
     yield _Case(b"old", ("DEL", "missing", _KEY))
 
 
-def _lenient_sum(value: bytes, amount: int) -> Optional[bytes]:
+def _lenient_sum(value: bytes, amount: int) -> bytes | None:
     """The true sum for a parser like strtoll, or None for no number."""
     digits = re.match(rb"\s*[-+]?\d+", value.partition(b"\0")[0] or b"0")
     return b"%d" % (int(digits[0]) + amount) if digits else None
 
 
-def _check(c: Cluster, node: int, before: Optional[bytes],
-           commands: List[Words], replies: List[Any]) -> None:
+def _check(c: Cluster, node: int, before: bytes | None,
+           commands: list[Words], replies: list[Any]) -> None:
     """The last two commands are the write and the GET."""
     (write, read), (reply, found) = commands[-2:], replies[-2:]
     model = Model(0)
@@ -82,7 +82,7 @@ async def check_stored_values(c: Cluster, node: int) -> None:
         key = f"k{number}"
         keys.append(key)
         write = tuple(key if word is _KEY else word for word in case.write)
-        commands: List[Words] = [write, ("GET", key)]
+        commands: list[Words] = [write, ("GET", key)]
         if case.before is not None:
             commands.insert(0, ("SET", key, case.before))
         await client.send(b"".join(encode_command(*words)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Sequence
 
 from conclave import (TOLERANCE_MS, Cluster, RespError, describe,
                       describe_reply, difference, encode_command, subject_of,
@@ -16,7 +16,7 @@ from .words import (ALONE, BOUND, COMMANDS, EXPIRY, ONCE, STATE,
 
 KEYS = ("a", "b", "c")
 WRITES = ("SET", "SET", "DEL", "INCRBY", "INCRBY", "APPEND", "CAS", "PEXPIRE")
-Why = Tuple[str, Optional[str]]    # a rule, and a hint
+Why = tuple[str, str | None]    # a rule, and a hint
 
 
 def _version(reply: Any) -> Any:
@@ -39,10 +39,10 @@ class Drawn:
         self.c, self.rng, self.node = c, c.rng, node
         self.model = Model(version)
         self.model.answer(("SET", "who leads", b"?"))
-        self.given: List[int] = []                       # sessions
-        self.asked: Dict[Tuple[int, int], Words] = {}    # their requests
+        self.given: list[int] = []                       # sessions
+        self.asked: dict[tuple[int, int], Words] = {}    # their requests
         self.is_restored = False      # and nobody has looked since
-        self._skipped_keys: List[Any] = []  # of a transaction that was refused
+        self._skipped_keys: list[Any] = []  # of a transaction that was refused
 
     async def pass_expiries(self) -> None:
         """Waits until keys that are about to go have gone."""
@@ -70,7 +70,7 @@ class Drawn:
                         f"{describe_reply(reply)}", request=describe(words))
             self.judge(words, reply)
 
-    def versions(self, keys: Sequence[str]) -> List[int]:
+    def versions(self, keys: Sequence[str]) -> list[int]:
         """Of some keys; 0: there is no such key."""
         return [self.model.keys[key].version if key in self.model.keys else 0
                 for key in keys]
@@ -107,7 +107,7 @@ class Drawn:
         return client
 
     async def _exec(self, client: Any, keys: Sequence[str],
-                    watched: List[int], commands: Sequence[Words]) -> None:
+                    watched: list[int], commands: Sequence[Words]) -> None:
         await self.pass_expiries()
         await client.send(b"".join(encode_command(*one) for one in
                                    (("MULTI",), *commands, ("EXEC",))))
@@ -202,7 +202,7 @@ class Drawn:
 
     async def look(self, first: int) -> None:
         """All that there is, read at once; another kind of read is first."""
-        reads: List[Words] = [("DBSIZE",), ("MGET", *KEYS), ("EXISTS", *KEYS)]
+        reads: list[Words] = [("DBSIZE",), ("MGET", *KEYS), ("EXISTS", *KEYS)]
         reads += [(word, key) for key in KEYS
                   for word in ("GET", "GETM", "PTTL")]
         await self.send(sorted(

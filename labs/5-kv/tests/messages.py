@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterator, List, NamedTuple, Tuple
+from typing import Any, Iterator, NamedTuple
 
 from conclave import BadBytes, Reader, short
 
@@ -25,8 +25,8 @@ _SHOWN = 4  # commands or answers
 
 class Command(NamedTuple):
     name: str
-    keys: Tuple[bytes, ...]
-    fields: Dict[str, Any]
+    keys: tuple[bytes, ...]
+    fields: dict[str, Any]
 
     def __str__(self) -> str:
         words = [self.name, *map(short, self.keys)]
@@ -37,10 +37,10 @@ class Command(NamedTuple):
         return " ".join(words)
 
 
-def commands_of(data: bytes) -> Tuple[List[Command], bool]:
+def commands_of(data: bytes) -> tuple[list[Command], bool]:
     """The whole commands in `data`, and whether it ends inside another."""
     reader = Reader(data)
-    found: List[Command] = []
+    found: list[Command] = []
     try:
         while not reader.ended:
             op, bits = reader.number("u8"), reader.number("u8")
@@ -54,7 +54,7 @@ def commands_of(data: bytes) -> Tuple[List[Command], bool]:
     return found, False
 
 
-def entry_commands(entry: bytes) -> List[Command]:
+def entry_commands(entry: bytes) -> list[Command]:
     """Empty if the entry has another format."""
     is_ours = entry[:1] == bytes([FORMAT])
     return commands_of(entry[_HEAD_BYTES:])[0] if is_ours else []
@@ -72,7 +72,7 @@ def commands_text(data: bytes) -> str:
     return _joined([*map(str, commands), *(["..."] if is_cut else [])])
 
 
-def answers_of(data: bytes) -> Iterator[Tuple[int, int, bytes]]:
+def answers_of(data: bytes) -> Iterator[tuple[int, int, bytes]]:
     """The kind, the number and the value of each answer."""
     reader = Reader(data)
     while not reader.ended:
@@ -92,7 +92,7 @@ def answers_text(data: bytes) -> str:
                     if kind != _VALUES])
 
 
-def _joined(texts: List[str]) -> str:
+def _joined(texts: list[str]) -> str:
     if len(texts) > _SHOWN:
         texts[_SHOWN:] = [f"{len(texts) - _SHOWN} more"]
     return "; ".join(texts)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, NamedTuple, Sequence
 
 from conclave import TOLERANCE_MS
 
 from . import pool
 
-Words = Tuple[Any, ...]
+Words = tuple[Any, ...]
 
 READS = ("GET", "GETM", "MGET", "EXISTS", "DBSIZE", "PTTL")
 SESSIONS_MAX = 2
@@ -20,7 +20,7 @@ class Pair(NamedTuple):
     """What a key holds."""
     value: bytes
     version: int
-    goes_ms: Optional[float]     # by the test's clock; None: it stays
+    goes_ms: float | None     # by the test's clock; None: it stays
 
 
 class Model:
@@ -29,17 +29,17 @@ class Model:
     lies."""
 
     def __init__(self, version: int) -> None:
-        self.keys: Dict[str, Pair] = {}
+        self.keys: dict[str, Pair] = {}
         self.version = version       # the last that was given
         self.now_ms = 0.0            # when the command was sent,
         self.until_ms = 0.0          # and when it was answered
         self.written_ms = 0.0        # when the last write was sent
         self.stood_ms = 0.0          # restarts: no time passes for keys
         self.slowest_ms = 0.0        # from a command to its answer
-        self.gone: List[str] = []    # what has expired since all was read
+        self.gone: list[str] = []    # what has expired since all was read
         # The last request that was done, and its answer. First stands who has
         # written nothing for the longest.
-        self.sessions: Dict[int, Tuple[int, Any]] = {}
+        self.sessions: dict[int, tuple[int, Any]] = {}
 
     def late_ms(self) -> float:
         """So much longer than it was given a key may live."""
@@ -95,23 +95,23 @@ class Model:
         self.sessions[session] = number, reply
         return reply
 
-    def _write(self, key: str, value: bytes, goes_ms: Optional[float]) -> int:
+    def _write(self, key: str, value: bytes, goes_ms: float | None) -> int:
         self.version += 1
         self.written_ms = self.now_ms
         self.keys[key] = Pair(value, self.version, goes_ms)
         return self.version
 
-    def _end(self, life_ms: Optional[int]) -> Optional[float]:
+    def _end(self, life_ms: int | None) -> float | None:
         return None if life_ms is None else self.now_ms + life_ms
 
-    def _get(self, key: str) -> Optional[bytes]:
+    def _get(self, key: str) -> bytes | None:
         return self._mget(key)[0]
 
     def _getm(self, key: str) -> Any:
         pair = self.keys.get(key)
         return pair and [pair.value, pair.version]
 
-    def _mget(self, *keys: str) -> List[Optional[bytes]]:
+    def _mget(self, *keys: str) -> list[bytes | None]:
         return [self.keys[one].value if one in self.keys else None
                 for one in keys]
 
@@ -131,7 +131,7 @@ class Model:
             + TOLERANCE_MS + 1)
 
     def _set(self, key: str, value: bytes, _: str = "",
-             life_ms: Optional[int] = None) -> bytes:
+             life_ms: int | None = None) -> bytes:
         self._write(key, value, self._end(life_ms))
         return b"OK"
 

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Dict, List
 
 from conclave import FailedRun, LabReport, Method, key_history
 
 
-def columns(run: FailedRun) -> Dict[str, Dict[int, str]]:
+def columns(run: FailedRun) -> dict[str, dict[int, str]]:
     """Times are the test's, whatever the rate of a node's own clock."""
     def ago(time_us: int) -> str:
         return f"{(run.end_us - time_us) // 1000} ms ago"
 
-    heard: Dict[int, int] = {}
-    answered: Dict[int, Dict[int, int]] = {}  # leader -> peer -> sent when
+    heard: dict[int, int] = {}
+    answered: dict[int, dict[int, int]] = {}  # leader -> peer -> sent when
     for call in run.calls_of(Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT):
         request, term = call.request, call.args["term"]
         arrivals = [at for at in request.delivered_us if at <= run.end_us]
@@ -28,7 +27,7 @@ def columns(run: FailedRun) -> Dict[str, Dict[int, str]]:
     voters = [node for node, member in run.members.items() if not member.spare]
     needed = len(voters) // 2
     for node, peers in answered.items():
-        times: List[int] = sorted(
+        times: list[int] = sorted(
             (sent_us for peer, sent_us in peers.items() if peer in voters),
             reverse=True)
         if 0 < needed <= len(times):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Dict, List, Mapping, Optional, Tuple
+from typing import Mapping
 
 from conclave import (OUTCOMES, Call, Event, FailedRun, Frame, History,
                       LabReport, Table, failed_keys, history_of, key_events,
@@ -21,7 +21,7 @@ def _padded(frame: Frame) -> Frame:
                    _msg=None)
 
 
-def _calls(run: FailedRun) -> List[Call]:
+def _calls(run: FailedRun) -> list[Call]:
     """Those for the key of the failure."""
     run = replace(run, frames=[_padded(frame) for frame in run.frames])
     calls = run.calls_of(LOCAL_READ, LOCAL_WRITE)
@@ -45,11 +45,11 @@ def _outcome(call: Call) -> str:
     return f"{text}, {call.fate()}" if call.fate() else text
 
 
-def _rounds(run: FailedRun, calls: List[Call]) -> List[List[Call]]:
+def _rounds(run: FailedRun, calls: list[Call]) -> list[list[Call]]:
     """Equal requests of one sender, until a replica that replied is asked
     again, or the sender gets another command."""
-    rounds: List[List[Call]] = []
-    latest: Dict[int, List[Call]] = {}
+    rounds: list[list[Call]] = []
+    latest: dict[int, list[Call]] = {}
     for call in calls:
         known = latest.get(call.request.frm)
         if not known or _request(known[0]) != _request(call) or any(
@@ -69,10 +69,10 @@ def _request(call: Call) -> str:
         else f"LocalWrite {_cell(call.args)}"
 
 
-def _event(calls: List[Call]) -> Event:
+def _event(calls: list[Call]) -> Event:
     first = calls[0].request
     last = {call.request.to: call for call in calls}
-    outcomes: Dict[str, List[int]] = {}
+    outcomes: dict[str, list[int]] = {}
     for node, call in sorted(last.items()):
         outcomes.setdefault(_outcome(call), []).append(node)
     replies = "; ".join(f"{listed('node', nodes)}: {text}"
@@ -84,7 +84,7 @@ def _event(calls: List[Call]) -> Event:
                  calls[0].frames, request=f"{first.frm} {_request(calls[0])}")
 
 
-def history(run: FailedRun) -> Optional[History]:
+def history(run: FailedRun) -> History | None:
     calls = _calls(run)
     keys = [calls[0].args["key"]] if calls else failed_keys(run)
     return history_of(key_subject(keys), [
@@ -92,10 +92,10 @@ def history(run: FailedRun) -> Optional[History]:
         run.faults(run.members))
 
 
-def state(run: FailedRun) -> Optional[Table]:
+def state(run: FailedRun) -> Table | None:
     """Replicas with equal cells share a row."""
     calls = _calls(run)
-    newest: Dict[int, Tuple[Mapping, int]] = {}  # with the reply's frame
+    newest: dict[int, tuple[Mapping, int]] = {}  # with the reply's frame
     for call in calls:
         cell = call.result if call.request.method == LOCAL_READ else call.args
         if call.result:
@@ -103,7 +103,7 @@ def state(run: FailedRun) -> Optional[Table]:
             newest[call.request.to] = max(
                 newest.get(call.request.to, shown), shown,
                 key=lambda one: (one[0]["counter"], one[0]["writer"]))
-    rows: Dict[str, Dict[str, int]] = {}
+    rows: dict[str, dict[str, int]] = {}
     for node, (cell, frame) in sorted(newest.items()):
         status = run.status(node)
         name = str(node)

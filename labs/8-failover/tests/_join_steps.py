@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, List
+from typing import Any
 
 from conclave import Cluster
 
@@ -48,7 +48,7 @@ async def admits_a_server(c: Cluster) -> None:
 async def keeps_asking_to_join(c: Cluster) -> None:
     """Node 2, in its second incarnation, is removed. Nodes 3 and 4 lead in
     turn, and never add it. Then its Joins are lost for a while."""
-    def joins() -> List[Any]:
+    def joins() -> list[Any]:
         return [frame.msg for frame in c.frames if frame.msg and frame.frm == 2
                 and (frame.type, frame.method) == ("REQUEST", Method.JOIN)]
 

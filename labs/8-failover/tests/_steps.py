@@ -7,7 +7,7 @@ the monitor, node 1, and the peers of node 2.
 from __future__ import annotations
 
 import functools
-from typing import Any, Optional
+from typing import Any
 
 from conclave import OUTCOMES, Cluster, coroutines, encode_request, test
 
@@ -25,7 +25,7 @@ _BEATS = ("labs/8-failover/detector.h: a node sends heartbeats to every other "
           "node several times per detect_ms")
 
 
-def outcome(seat: Place, method: Any, call: int) -> Optional[int]:
+def outcome(seat: Place, method: Any, call: int) -> int | None:
     """Returns the outcome of a seat's call, or None if it has no reply yet."""
     return next((one.msg["outcome"] for one in reversed(seat.c.frames)
                  if one.type == "REPLY" and one.to == seat.id and one.msg
@@ -33,7 +33,7 @@ def outcome(seat: Place, method: Any, call: int) -> Optional[int]:
 
 
 async def ends_with(seat: Place, method: Any, call: int, wanted: int, why: str,
-                    rule: Optional[str] = None) -> None:
+                    rule: str | None = None) -> None:
     """Waits for the reply to a seat's call, and compares its outcome."""
     c = seat.c
     expected = f"node 2 returns {OUTCOMES[wanted]}: {why}"
@@ -62,7 +62,7 @@ async def rejects_truncated(seat: Place, method: Any, **fields: Any) -> None:
 
 
 async def returns(seat: Place, wanted: bytes, *request: Any, why: str,
-                  hint: Optional[str] = None) -> None:
+                  hint: str | None = None) -> None:
     """Sends Execute, and compares the reply with some RESP."""
     reply = (await seat.answer_to(await execute(seat, *request)))["answer"]
     seat.c.check(reply == wanted, node=2, rule=ONCE, hint=hint,

@@ -7,14 +7,14 @@ for a message that should have been sent all the time, and was not.
 from __future__ import annotations
 
 import contextlib
-from typing import Any, Iterator, Optional, Tuple
+from typing import Any, Iterator
 
 from conclave import Cluster, Failure
 
 from .messages import NO_VIEW, Method, View, views_in
 
 _LATELY_US = 2_000_000
-Cause = Optional[Tuple[str, str]]   # what is missing, and a hint
+Cause = tuple[str, str] | None   # what is missing, and a hint
 
 
 def lately(c: Cluster, frm: int, *methods: int) -> Any:

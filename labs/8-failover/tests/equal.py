@@ -6,7 +6,7 @@ primary, and is given them back in its next life.
 
 from __future__ import annotations
 
-from typing import Any, Dict, List
+from typing import Any
 
 from conclave import Cluster, test
 
@@ -37,7 +37,7 @@ async def execute(seat: Place, client: int, sequence: int, *words: str) -> int:
                            sequence=sequence, command=command(*words))
 
 
-def since_the_state(seat: Place) -> List[Dict[str, Any]]:
+def since_the_state(seat: Place) -> list[dict[str, Any]]:
     """The last state that it was sent, and the updates behind that."""
     first = seat.latest()["number"]
     return list({one.msg["number"]: one.msg for one in seat.updates
@@ -45,7 +45,7 @@ def since_the_state(seat: Place) -> List[Dict[str, Any]]:
 
 
 async def leads_after(monitor: Monitor, three: Place, me: Member,
-                      updates: List[Dict[str, Any]], requests: Any = ()
+                      updates: list[dict[str, Any]], requests: Any = ()
                       ) -> None:
     """Node 2 is node 3's backup, is asked for some requests, and is sent those
     updates. Then it leads."""

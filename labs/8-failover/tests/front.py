@@ -4,7 +4,7 @@ In the simulated world, where five seconds cost nothing."""
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Dict, List, Sequence, Set, Tuple
+from typing import Any, Sequence
 
 from conclave import Cluster, harm, test
 
@@ -70,8 +70,8 @@ class Group:
         self.serves = 0         # who answers; 0: nobody
         self.others: Sequence[str] = OTHERS[0]  # what the other one does
         self.delay_ms = 0       # of an answer
-        self.first: Dict[bytes, str] = {}       # by command
-        self.ids: Dict[bytes, Set[Tuple[int, int]]] = {}    # by command
+        self.first: dict[bytes, str] = {}       # by command
+        self.ids: dict[bytes, set[tuple[int, int]]] = {}    # by command
 
     async def begin(self) -> None:
         (self.monitor,) = await around(self.c, 2, 1)
@@ -91,7 +91,7 @@ class Group:
         self.monitor.view = View(view.number + 1, members[:1])
         await self.monitor.tell(await self.monitor.set(*members))
 
-    async def serve(self, keys: List[str], trouble: str, delay_ms: int
+    async def serve(self, keys: list[str], trouble: str, delay_ms: int
                     ) -> None:
         """Some clients ask at once, and each has its own answer."""
         c = self.c

@@ -4,7 +4,7 @@ that each node is in."""
 from __future__ import annotations
 
 import contextlib
-from typing import Dict, Iterator, List, Optional, Tuple
+from typing import Iterator
 
 from conclave import (BadBytes, Event, FailedRun, Frame, History, LabReport,
                       Subject, Table, failed_keys, history_of, key_events,
@@ -13,16 +13,16 @@ from conclave import (BadBytes, Event, FailedRun, Frame, History, LabReport,
 from .messages import Method, View, read_view
 
 
-def _views(run: FailedRun) -> Iterator[Tuple[Frame, View]]:
+def _views(run: FailedRun) -> Iterator[tuple[Frame, View]]:
     for frame in run.frames:
         if frame.msg and "view" in frame.msg:
             with contextlib.suppress(BadBytes):
                 yield frame, read_view(frame.msg["view"])
 
 
-def _view_events(run: FailedRun) -> List[Event]:
+def _view_events(run: FailedRun) -> list[Event]:
     """The first mention of each view, and of each request for a change."""
-    first: Dict[str, Event] = {}
+    first: dict[str, Event] = {}
     for frame, view in _views(run):
         if view.number and str(view) not in first:
             first[str(view)] = Event(
@@ -37,7 +37,7 @@ def _view_events(run: FailedRun) -> List[Event]:
     return list(first.values())
 
 
-def history(run: FailedRun) -> Optional[History]:
+def history(run: FailedRun) -> History | None:
     """The steps of a test with scripted peers already name every view."""
     keys = failed_keys(run)
     if run.scripted and not run.proof:
@@ -52,15 +52,15 @@ def history(run: FailedRun) -> Optional[History]:
         if is_about_views else None
 
 
-def state(run: FailedRun) -> Optional[Table]:
+def state(run: FailedRun) -> Table | None:
     """What each node has shown since it started."""
     started = {one.node: one.time_us for one in run.lifecycle
                if one.kind == "start"}
-    views: Dict[int, View] = {}
+    views: dict[int, View] = {}
     for frame, view in _views(run):
         if frame.time_us >= started.get(frame.frm, 0):
             views[frame.frm] = max(view, views.get(frame.frm, view))
-    updates: Dict[int, str] = {}
+    updates: dict[int, str] = {}
     for call in run.calls_of(Method.UPDATE):
         request, number = call.request, call.args["number"]
         if request.time_us >= started.get(request.frm, 0):

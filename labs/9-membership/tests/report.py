@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Dict, List, Optional, Tuple
 
 from conclave import (Call, Event, FailedRun, History, LabReport, Method,
                       Subject, command_events, entries_of, history_of,
@@ -10,12 +9,12 @@ from conclave import (Call, Event, FailedRun, History, LabReport, Method,
 
 from .messages import voters_text
 
-Entry = Tuple[int, int]  # index, term
+Entry = tuple[int, int]  # index, term
 
 
-def _configurations(run: FailedRun) -> Dict[Entry, Tuple[str, Call]]:
+def _configurations(run: FailedRun) -> dict[Entry, tuple[str, Call]]:
     """Each configuration entry, with the first request that carried it."""
-    found: Dict[Entry, Tuple[str, Call]] = {}
+    found: dict[Entry, tuple[str, Call]] = {}
     for call in run.calls_of(Method.APPEND_ENTRIES):
         for entry, (_, data) in zip(entries_of(call).items(),
                                     call.args["entries"]):
@@ -24,8 +23,8 @@ def _configurations(run: FailedRun) -> Dict[Entry, Tuple[str, Call]]:
     return found
 
 
-def _events(run: FailedRun) -> List[Event]:
-    takers: Dict[Entry, Dict[int, None]] = {}
+def _events(run: FailedRun) -> list[Event]:
+    takers: dict[Entry, dict[int, None]] = {}
     for call in run.calls_of(Method.APPEND_ENTRIES):
         for entry in entries_of(call).items() \
                 if call.result.get("success") else ():
@@ -44,7 +43,7 @@ def _events(run: FailedRun) -> List[Event]:
     return events + applied[-1:]
 
 
-def history(run: FailedRun) -> Optional[History]:
+def history(run: FailedRun) -> History | None:
     events = _events(run)
     if run.is_about_reply:
         return key_history(run, events)
@@ -55,7 +54,7 @@ def history(run: FailedRun) -> Optional[History]:
                       [*run.faults(run.members), *run.elections()])
 
 
-def columns(run: FailedRun) -> Dict[str, Dict[int, str]]:
+def columns(run: FailedRun) -> dict[str, dict[int, str]]:
     """The latest configuration in each self-reported log. The cell is empty
     if a snapshot may hold a later one than the record shows."""
     known = _configurations(run)
