@@ -27,7 +27,7 @@ from typing import Any, Callable, Iterable, Iterator
 from ..common import config_keys
 from ..common.failure import GraderError
 from ..engine.workers import fork_with_pipe
-from ..processes import cpu_time, process, reaper
+from ..processes import cpu_time, process, reaper, sandbox_python
 from ..processes.sandbox import OPEN, TOOL, Sandbox
 from ..submissions.build import CHECKER
 from ..worlds.sim_process import Simulator
@@ -72,6 +72,7 @@ class Player:
 
     def __init__(self, bench: Bench):
         self._bench = bench
+        self._python = sandbox_python.find(bench.sandbox)
         self._node: pathlib.Path | None = None
         self._world: _World | None = None
         self._begin()
@@ -87,7 +88,7 @@ class Player:
                                                  socket.SOCK_SEQPACKET)
         bench = self._bench
         words = bench.sandbox.wrap(
-            [bench.sandbox.python, "-B", "-m", "conclave.hunting.play"],
+            [self._python, "-B", "-m", "conclave.hunting.play"],
             TOOL, readable=[_GRADER, config_keys.SOURCE,
                             bench.simulator.with_name(CHECKER)])
         with theirs:

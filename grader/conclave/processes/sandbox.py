@@ -17,8 +17,6 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
-import shutil
-import sys
 import tempfile
 from dataclasses import dataclass
 from typing import List, Mapping, Optional, Sequence
@@ -26,7 +24,6 @@ from typing import List, Mapping, Optional, Sequence
 from basics import privacy
 
 from .sandbox_toolchain import SYSTEM as _SYSTEM, Toolchain
-from .sandbox_why import closed_to_others
 
 NONE, AUTO = "none", "auto"
 BUBBLEWRAP, USER, LIMITS = "bubblewrap", "user", "limits"
@@ -80,16 +77,6 @@ class Sandbox:
     def is_monitored(self) -> bool:
         """Whether the process that we start is the parent of the one meant."""
         return bool(self.program)
-
-    @property
-    def python(self) -> str:
-        """A Python that runs in the sandbox: the grader's own, unless the
-        sandbox's user cannot reach it."""
-        own = pathlib.Path(sys.executable).resolve()
-        if self.user is None or own.stat().st_mode & 0o001 and (
-                self.program or not closed_to_others(own)):
-            return str(own)
-        return shutil.which("python3", path="/usr/bin:/bin") or str(own)
 
     def wrap(self, argv: Sequence[str], kind: str,
              readable: Sequence[pathlib.Path] = (),

@@ -5,12 +5,15 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from unittest import mock
 
 import sim_world
-from conclave.processes import sandbox, sandbox_probe, sandbox_toolchain
+from conclave.common.failure import GraderError
+from conclave.processes import (sandbox, sandbox_probe, sandbox_python,
+                                sandbox_toolchain)
 from paths import ROOT
 
 
@@ -89,6 +92,37 @@ class Toolchain(unittest.TestCase):
                     sandbox_probe.Unavailable, "does not work inside the "
                     "sandbox.*elsewhere/compiler.*docs/install.md"):
                 sandbox_probe.choose(name, self.confine, ROOT)
+
+    def test_a_python_that_cannot_run_there_gives_way_to_the_systems(self):
+        levels = self.levels()
+        library = self.script("elsewhere/library", "")
+        usable = self.script("prefix/bin/python3", "")
+        incomplete = self.script("prefix/bin/python3.11", f"exec {library}")
+        private = self.script("prefix/bin/python3.12", "")
+        private.chmod(0o700)
+        system = self.script("system/bin/python3", "")
+        self.script("system/bin/uname", "")  # makes the directory visible
+        os.environ["PATH"] = f"{system.parent}:{os.environ['PATH']}"
+        self.addCleanup(sandbox_python.find.cache_clear)
+        for name in levels:
+            for own in usable, incomplete, private:
+                with self.subTest(level=name, python=own.name), \
+                        mock.patch.object(sys, "executable", str(own)):
+                    self.find()
+                    level = sandbox_probe.choose(name, self.confine, ROOT)
+                    works = own == usable or own == private and not level.user
+                    self.check_python(level, own, works, system)
+
+    def check_python(self, level, own, works, system):
+        sandbox_python.find.cache_clear()
+        with mock.patch("os.defpath", str(system.parent)):
+            self.assertEqual(sandbox_python.find(level),
+                             str(own if works else system))
+        if not works:
+            sandbox_python.find.cache_clear()
+            with mock.patch("os.defpath", str(self.top)), \
+                    self.assertRaisesRegex(GraderError, f"{own} does not run"):
+                sandbox_python.find(level)
 
     def test_a_home_directory_is_not_a_prefix(self):
         make = self.script("prefix/bin/make", "")
