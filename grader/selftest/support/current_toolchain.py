@@ -1,4 +1,4 @@
-"""The newest gcc, clang and Python, an optional tool that .ci/run installs."""
+"""GCC 16 with glibc 2.28, and the newest Python, which .ci/run installs."""
 
 import os
 import pathlib
@@ -16,11 +16,11 @@ def has(program):
     return (BIN / program).exists()
 
 
-def environment(compiler):
+def environment():
     """The variables for a command that uses only this toolchain."""
     return {
         "PATH": f"{BIN}:{os.environ['PATH']}",
-        "CC": compiler,
-        "BUILD": f"{os.environ.get('BUILD', 'build')}/current-{compiler}",
+        "CC": "gcc",
+        "BUILD": f"{os.environ.get('BUILD', 'build')}/current-gcc",
         "CONCLAVE_CACHE": "",  # Reports read the compiler's own paths.
     }
