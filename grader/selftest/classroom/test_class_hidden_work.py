@@ -8,11 +8,10 @@ import pathlib
 import random
 import re
 import shutil
-import unittest
 import zipfile
-from importlib.util import find_spec
 from unittest import mock
 
+import system_python
 from classroom import cli
 from classroom.common.trouble import Trouble
 from classroom.intake import gradescope_yaml
@@ -36,8 +35,11 @@ def submission(number, day, names, history=()):
     return text
 
 
-@unittest.skipUnless(find_spec("yaml"), "PyYAML is not installed")
 class Gradescope(Class):
+    def setUp(self):
+        system_python.require_package("yaml")
+        super().setUp()
+
     def export(self, top, *submissions, status=None):
         """A submission's number is also its score."""
         for number, *_ in submissions:

@@ -9,11 +9,11 @@ import tarfile
 import tempfile
 import unittest
 import zipfile
-from importlib.util import find_spec
 
 from classroom.intake import content, download, entries, unpack
 
 import downloads
+import system_python
 from paths import ROOT
 
 STAGES = ("1-rpc", "2-election")
@@ -48,9 +48,9 @@ CLASS = {
 }
 
 
-@unittest.skipUnless(find_spec("yaml"), "PyYAML is not installed")
 class Downloads(unittest.TestCase):
     def setUp(self):
+        system_python.require_package("yaml")
         folder = tempfile.TemporaryDirectory(prefix="cv-test-")
         self.addCleanup(folder.cleanup)
         self.folder = pathlib.Path(folder.name)

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 
+import system_python
 from real_cluster import RealCluster
 from cluster_bench import ask
 from conclave.common import ports
@@ -14,7 +15,6 @@ from sim_world import ROOT
 SLOW = 3
 LIMIT_S = 600
 USERS = ROOT / "docs" / "examples" / "clients"
-PYTHONS = (sys.executable, "/usr/bin/python3")
 
 
 def works(*command):
@@ -65,11 +65,8 @@ class Clients(RealCluster):
                                       if word[:1].isalpha()})
 
     def test_redis_py(self):
-        for python in PYTHONS:
-            if works(python, "-c", "import redis.cluster"):
-                self.use(python, USERS / "redis_py.py")
-                return
-        self.skipTest("redis-py is not installed")
+        system_python.require_package("redis.cluster")
+        self.use(sys.executable, USERS / "redis_py.py")
 
     def test_ruby_redis(self):
         if not works("ruby", "-e", "require 'redis'"):

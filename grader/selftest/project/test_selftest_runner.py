@@ -9,9 +9,11 @@ import signal
 import subprocess
 import sys
 import unittest
+import venv
 from unittest import mock
 
 import file_costs
+import system_python
 from file_costs import Cost
 from paths import ROOT
 from runner_copy import kit_without_tests
@@ -42,6 +44,24 @@ class T(unittest.TestCase):
         while not os.path.exists("running"):
             time.sleep(0.01)
 """
+NEEDS_ANOTHER_PYTHON = """
+import sys, unittest, system_python
+class T(unittest.TestCase):
+    def need_the_systems(self):
+        if sys.prefix != sys.base_prefix:
+            system_python.require_package("absent")
+    def test_any(self):
+        self.assertNotEqual(sys.prefix, sys.base_prefix)
+    def test_passes(self):
+        for case in 1, 2:
+            with self.subTest(case):
+                self.need_the_systems()
+    def test_fails(self):
+        self.need_the_systems()
+        self.fail()
+    def test_neither(self):
+        system_python.require_package("absent")
+"""
 
 
 class Runner(unittest.TestCase):
@@ -60,6 +80,21 @@ class Runner(unittest.TestCase):
         self.assertRegex(output, r"\nThe run took \d+ s of CPU time in \d+ s, "
                                  r"and left \d+% of the cores' time unused."
                                  r"\n2 passed, 0 failed\n$")
+
+    def test_the_systems_python_runs_what_this_one_cannot(self):
+        top, subject = kit_without_tests(self)
+        venv.create(top / "venv", symlinks=True)
+        python = top / "venv/bin/python3"
+        with mock.patch("sys.executable", str(python)):
+            if not system_python.find():
+                self.skipTest("the system has no supported Python")
+        (subject / "test_a.py").write_text(NEEDS_ANOTHER_PYTHON)
+        output = subprocess.run([python, "grader/selftest/run.py"], cwd=top,
+                                text=True, stdout=subprocess.PIPE).stdout
+        self.assertEqual(re.findall(r"not run: (\S+):", output),
+                         ["test_a.T.test_neither"], output)
+        self.assertRegex(
+            output, r"\nfailed: test_a.T.test_fails\n2 passed, 1 failed\n$")
 
     def test_a_long_build_and_a_long_file_are_reported(self):
         """Each of the two continues only after it has been reported."""

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
+import system_python
 from conclave.processes import sandbox_probe
 from conclave.processes.sandbox import BUBBLEWRAP, LIMITS, NODE, SIM
 from paths import ROOT
@@ -62,6 +63,8 @@ def expected(version, level, kind):
 @unittest.skipUnless(os.path.exists(PYTHON), f"needs {PYTHON}")
 class Versions(unittest.TestCase):
     def setUp(self):
+        if os.geteuid() == 0:  # as_user would ask only after the compiling.
+            system_python.require_open_to_others()
         directory = tempfile.TemporaryDirectory(dir="/tmp")
         self.addCleanup(directory.cleanup)
         self.top = pathlib.Path(directory.name)

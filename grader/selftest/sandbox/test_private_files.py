@@ -13,6 +13,7 @@ import time
 import unittest
 from unittest import mock
 
+import standin
 from basics import denied, existing_access, git, privacy, staff_accounts
 from conclave.common import surroundings
 from conclave.course.course_file import CourseFile
@@ -178,7 +179,7 @@ class SecondAccount(InOpenDirectory):
 
     def run_watched(self, user, umask, line):
         """Runs a command while a student tries to read its files."""
-        environment = {"PATH": "/usr/bin:/bin", "TMPDIR": f"{self.top}/tmp",
+        environment = {"PATH": standin.PATH, "TMPDIR": f"{self.top}/tmp",
                        "HOME": f"{self.top}/in"}
         if (self.top / "in/course.ini").exists():
             environment["CONCLAVE_COURSE"] = f"{self.top}/in/course.ini"

@@ -81,9 +81,7 @@ class Laptop:
     def __init__(self, top):
         self.top, self.home, self.clean = top, top / "home", top / "clean"
         self.env = {**os.environ, "BUILD": "build", "MAKEFLAGS": "",
-                    "CONCLAVE_REUSE": "1", "TMPDIR": str(top / "tmp"),
-                    "PATH": f"{os.path.dirname(sys.executable)}:"
-                            f"{os.environ['PATH']}"}
+                    "CONCLAVE_REUSE": "1", "TMPDIR": str(top / "tmp")}
         (top / "tmp").mkdir()
         self.answers, self.counts = {}, collections.Counter()
         self.random, self.story, self.seconds = random.Random(0), [], 1.0

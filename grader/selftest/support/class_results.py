@@ -11,9 +11,9 @@ import random
 import re
 import tempfile
 import unittest
-from importlib.util import find_spec
 from unittest import mock
 
+import system_python
 from classroom import cli
 from classroom.intake.gradescope_yaml import NEEDS_PYYAML
 from classroom.marks import deadlines
@@ -100,8 +100,8 @@ class Results(unittest.TestCase):
                 contextlib.redirect_stderr(out), \
                 mock.patch("signal.signal", lambda *_: None):
             found = cli.main([str(word) for word in words])
-        if NEEDS_PYYAML in out.getvalue() and not find_spec("yaml"):
-            self.skipTest("PyYAML is not installed")
+        if NEEDS_PYYAML in out.getvalue():
+            system_python.require_package("yaml")
         return found, out.getvalue()
 
     def command(self, *words, status=None):

@@ -14,6 +14,7 @@ import zipfile
 from typing import NamedTuple
 from unittest import mock
 
+import system_python
 from basics import staff_accounts
 from intake_class import IntakeClass
 from paths import ROOT
@@ -61,6 +62,8 @@ def list_groups(test):
 
 def as_user(user, function, umask=0o022):
     """Calls the function in a child process of that account."""
+    if user:
+        system_python.require_open_to_others()
     reader, writer = os.pipe()
     child = os.fork()
     if not child:
@@ -124,9 +127,9 @@ class Server(IntakeClass):
         super().setUp()
         self.addCleanup(os.umask, os.umask(0o022))
         os.chmod(".", 0o755)
-        needed = [ROOT / "labs/1-rpc", pathlib.Path.cwd(), os.__file__]
+        needed = [ROOT / "labs/1-rpc", pathlib.Path.cwd()]
         if readable(ASSISTANT, needed) != needed:
-            self.skipTest("other accounts cannot read the kit or Python")
+            self.skipTest("other accounts cannot read the kit")
         # The commands then find their modules loaded and their caches filled.
         self.code("warm-up/ann/a.c", 1)
         self.do("warm-up --lab rpc --out warm-up-results", None)
