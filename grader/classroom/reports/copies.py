@@ -26,7 +26,7 @@ _SHARE = 0.95
 _FILES_COUNT = 400  # if only some files of a lab are equal
 _LONG_SHARE, _LONG_COUNT = 0.85, 1000  # a long lab may differ in more
 # A formatter or a linter may add or remove these.
-_IGNORED = frozenset("{ } const static inline".split())
+_IGNORED = frozenset("{ } const constexpr static inline".split())
 _KEYWORDS = frozenset("break case continue default do else enum for goto if "
                       "return sizeof struct switch union while".split())
 _EXAMPLE = re.compile(r"^ *```c?\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
@@ -71,7 +71,7 @@ def functions(code: str) -> tuple[str, ...]:
     found: list[str] = []
     symbols: list[str] = []
     depth = 0
-    for match in c_source.tokens_in(code):
+    for match in c_source.plain_tokens_in(code):
         token = match[0]
         symbols.append(_symbol(token))
         if token == "{":

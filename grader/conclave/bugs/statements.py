@@ -19,7 +19,8 @@ PROBE = "sim_statement_ran"
 _CONDITIONAL = re.compile(r"^#if.*?^#endif", re.S | re.M)
 _SOLUTION = re.compile(r"// BEGIN SOLUTION.*?// END SOLUTION", re.S)
 _TYPE = re.compile(r"struct|enum|union|const|static|unsigned|int|bool|char|"
-                   r"long|short|double|float|void|\w+_t|\w+_fn")
+                   r"long|short|double|float|void|\w+_t|\w+_fn|auto|"
+                   r"constexpr|typeof(_unqual)?|_BitInt|alignas|static_assert")
 
 
 @dataclass(frozen=True)
@@ -132,4 +133,5 @@ class Parser(c_source.Tokens):
         name, after = self.tokens[at], self.tokens[self._skip(at + 1)]
         return name in ("if", "for", "while", "switch") or \
             name.isidentifier() and name != "return" \
+            and not _TYPE.fullmatch(name) \
             and (after == "{" or after.isidentifier())

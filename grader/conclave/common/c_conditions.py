@@ -14,8 +14,11 @@ from typing import Callable, Iterable
 UNKNOWN, PRESUMED, CERTAIN = range(3)
 
 _MAX_TOKENS = 200  # of a condition, which is otherwise unknown
-_TOKEN = re.compile(r"\w+|&&|\|\||[<>=!]=|\S")
-_NUMBER = re.compile(r"\(?(-?\d{1,20})[uUlL]*\)?")
+_TOKEN = re.compile(r"\d[\w']*|\w+|&&|\|\||[<>=!]=|\S")
+_NUMBER = re.compile(
+    r"\(?(-?)(0x[\da-f]{1,16}|0b[01]{1,64}|0[0-7]{0,22}|[1-9]\d{0,19})"
+    r"(?:[ul]|wb)*\)?", re.IGNORECASE)
+_TRUTH = {"true": "1", "false": "0"}
 _RESERVED = re.compile(r"_[A-Z_]")
 _DEFINITION = re.compile(r"\s*(\w+)(.*)", re.DOTALL)
 # From the lowest precedence to the highest.
@@ -49,6 +52,14 @@ def _not(answer: Answer) -> Answer:
 
 def _both(left: Answer, right: Answer) -> Answer:
     return _not(_either(_not(left), _not(right)))
+
+
+def _value_of(literal: str) -> int | None:
+    number = _NUMBER.fullmatch(_TRUTH.get(literal, literal).replace("'", ""))
+    if number is None:
+        return None
+    return int(number[1] + number[2],
+               8 if re.match(r"0\d", number[2]) else 0)
 
 
 class Preprocessor:
@@ -137,7 +148,8 @@ class Preprocessor:
                 name, _ = self._tokens.pop(), self._tokens.pop()
             text, sure = self._macro(name)
             return text is not None, sure
+        token = _TRUTH.get(token, token)
         text, sure = self._macro(token) if token.isidentifier() \
             else (token, CERTAIN)
-        number = _NUMBER.fullmatch("0" if text is None else text)
-        return (int(number[1]), sure) if number else (0, UNKNOWN)
+        value = _value_of("0" if text is None else text)
+        return (0, UNKNOWN) if value is None else (value, sure)

@@ -129,7 +129,7 @@ def _public_stubs(root: pathlib.Path, folder: str) -> list[str]:
         if name.endswith(".h") and name.partition("/")[0] in STARTERS
         and not is_of_skeleton(name.partition("/")[0], name)
         for signature, function
-        in _DECLARATION.findall(c_source.code_of(text))}
+        in _DECLARATION.findall(c_source.unattributed(c_source.code_of(text)))}
     bodies = {
         function: text[one.body:one.end] for name, text in sources.items()
         if name.endswith(".c") and is_of_skeleton(folder, name)

@@ -1,7 +1,7 @@
 """Explains compile errors whose cause is not at the line that they name.
 
 Each note states a fact about the student's source. No note depends on the
-compiler's wording, so gcc and clang get the same ones.
+compiler's wording.
 """
 
 from __future__ import annotations
@@ -99,7 +99,7 @@ def _likely_block(code: str, start: int) -> str:
 
 def at_error(source: str, line: int) -> Note | None:
     """A misplaced or misused function that a line defines or names."""
-    code = c_source.code_of(source)
+    code = c_source.without_attributes(c_source.code_of(source))
     lines = code.split("\n")
     if not 0 < line <= len(lines):
         return None

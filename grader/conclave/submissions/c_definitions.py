@@ -1,7 +1,7 @@
 """Finds the line that defines a function or a global variable.
 
-A linker's message names only the objects reliably: with clang it has no line
-for a variable, and for a function in a header it may name the including file.
+A linker's message names only the objects reliably: for a function in a header
+it may name the including file.
 """
 
 from __future__ import annotations
@@ -72,7 +72,9 @@ def in_source(content: bytes) -> Mapping[str, Definition]:
         outside[function.body:function.end] = ";".ljust(
             function.end - function.body)
     line, counted = 1, 0
-    for statement in _split(c_source.tokens_in("".join(outside)), ";"):
+    tokens = c_source.plain_tokens_in(
+        c_source.with_plain_types(c_source.code_of("".join(outside))))
+    for statement in _split(tokens, ";"):
         words = [token[0] for token in statement]
         if "typedef" in words or "extern" in words and "=" not in words:
             continue
@@ -82,7 +84,8 @@ def in_source(content: bytes) -> Mapping[str, Definition]:
             line += source.count("\n", counted, token.start())
             counted = token.start()
             found.setdefault(token[0], Definition(
-                line, False, "static" in words, declaration))
+                line, False, "static" in words or "constexpr" in words,
+                declaration))
     return found
 
 
@@ -118,6 +121,9 @@ def _variable(tokens: list[_Token]) -> _Token | None:
     "int f(void)" or "struct s { int d; }"."""
     outer = [token for depth, token in _with_depths(tokens) if depth == 0]
     words = [token[0] for token in outer]
+    if "enum" in words and ":" in words:  # Its type is not a variable.
+        end = words.index("{") if "{" in words else len(words)
+        del outer[words.index(":"):end], words[words.index(":"):end]
     if "(" in words:
         inner = tokens[tokens.index(outer[words.index("(")]) + 1:][:3]
         is_pointer = re.fullmatch(r"\*\w+[)\[]", "".join(
