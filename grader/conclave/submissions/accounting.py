@@ -278,8 +278,7 @@ class _Accounting:
         """The code needs an edit if a tool complains about a name in it."""
         edit = taken.edits[entry.path]
         errors = " ".join(map(self._errors_of, self._needed))
-        names = edit.names & {*re.findall(r"'(\w+)'", errors), *self._lacking,
-                              *self._salvage.calls.undeclared_names}
+        names = edit.names & {*re.findall(r"'(\w+)'", errors), *self._lacking}
         if names:
             reached = reachable.reached(
                 self._files, kit.originals(self._root),

@@ -111,10 +111,18 @@ class Typing(WithScreen):
                 builds=False,
                 problem=[f"a.c:7:3: error: {error}", "a.c:5: note: a cause"])))
 
+    def test_a_misspelled_call_leaves_room_for_the_suggestion(self):
+        self.begin()
+        self.assertIn(
+            "a.c:7:3: undeclared function 'set_vot'; did you mean 'set_vote'?",
+            self.save(SMALL, Outcome(builds=False, problem=[
+                "a.c:7:3: error: implicit declaration of function 'set_vot'; "
+                "did you mean 'set_vote'? [-Wimplicit-function-declaration]"
+            ])))
+
     def test_only_a_likely_new_typo_replaces_the_finding(self):
-        typo = ("implicit declaration of function 'set_vot'; did you mean "
-                "'set_vote'? [-Wimplicit-function-declaration]")
-        named = "undeclared function 'set_vot'; did you mean 'set_vote'? h:"
+        typo = "statement with no effect [-Wunused-value]"
+        named = "warning: statement with no effect h:"
         found = "Not yet: the term is 1; expected: term 2 h:"
         for size in (89, 13), (80, 24), (74, 39):
             self.begin(size)
