@@ -7,6 +7,7 @@ import re
 from typing import Sequence
 
 from ..common import warning_cost
+from ..common.optional import optional
 from .sources import Sources
 
 MAX_ERROR_ROWS = 20
@@ -17,8 +18,7 @@ _HEAD = re.compile(r"[^\s:][^:]*:\d+:(?:\d+:)? "
 _QUOTE = re.compile(r"\s|$")  # gcc indents what it quotes
 _CONTEXT = re.compile(r"In file included from |[^\s:]+: (In|At) "
                       r"|\s+from \S+[:,]$"
-                      r"|\s+inlined from |In function |cc1: "
-                      r"|\d+ (warning|error)s? .*generated")
+                      r"|\s+inlined from |In function |cc1: ")
 
 Message = list[str]  # the first line, the quoted code, and any notes
 
@@ -70,7 +70,8 @@ def errors(text: str, sources: Sources | None = None) -> list[str]:
     """The first errors. Later ones often follow from them."""
     found = messages(text, "error")
     if found and sources:
-        found = _with_cause(found, sources)
+        with optional("the search for the error's cause"):
+            found = _with_cause(found, sources)
     return first_that_fit(found, MAX_ERROR_ROWS, "error")
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 
 from ..common.failure import FAILED
+from ..common.optional import optional
 from ..course.kit_account import shown as short_path
 from ..course.results import TestResult
 from ..observed.measurement import Measurement
@@ -15,13 +16,14 @@ def concluded(result: TestResult, measurement: Measurement,
     """Takes a run without a failure: unsafe code gets no figures."""
     figures = list(measurement.lines)
     if pages is not None:
-        try:
-            page = pages.write_plot(result, measurement)
-        except OSError as error:
-            figures.append(f"Cannot write the plot: {error.strerror}.")
-        else:
-            result = result.but(plot=str(page))
-            figures.append(f"Plot: {short_path(page)} (and .svg)")
+        with optional("the plot"):
+            try:
+                page = pages.write_plot(result, measurement)
+            except OSError as error:
+                figures.append(f"Cannot write the plot: {error.strerror}.")
+            else:
+                result = result.but(plot=str(page))
+                figures.append(f"Plot: {short_path(page)} (and .svg)")
     result = result.but(figures=figures)
     if measurement.missed_target:
         return result.but(status=FAILED, expected=measurement.missed_target,

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Callable, Collection, Sequence
 
 from ..common import switches
+from ..common.optional import optional
 from ..course.results import OWN, Grade, LabResult, Run, TestResult
 from ..course.spec import SIM
 from ..diagnosis import own_warnings, compiler, explain
@@ -39,11 +40,14 @@ def from_sources(grade: Grade, build: Build) -> Grade:
     builder = build.builder
     sources = Sources(builder.sources)
     for test in _failed(grade):
-        explained = hints.withheld(explain.explained(test, sources))
-        grade = grade.with_result(test, explained)
-        _update_page(build, explained)
-    return replace(grade, compiled=own_warnings.in_output(
-        "".join(builder.messages), str(builder._shown(builder.folder))))
+        with optional("the search for the failure's line"):
+            explained = hints.withheld(explain.explained(test, sources))
+            grade = grade.with_result(test, explained)
+            _update_page(build, explained)
+    with optional("the list of the compiler's warnings"):
+        grade = replace(grade, compiled=own_warnings.in_output(
+            "".join(builder.messages), str(builder._shown(builder.folder))))
+    return grade
 
 
 def by_replays(grade: Grade, build: Build, check: Check,
@@ -55,24 +59,30 @@ def by_replays(grade: Grade, build: Build, check: Check,
     explained: list[Bug] = []
     try:
         for lab in () if grade.interrupted or grade.ran_away else grade.labs:
-            failure, bug = _check_memory(lab, build, checks, check)
-            if failure is None or bug is None:
-                continue
-            # Only the first failure is certain to be on the last screen.
-            if all(map(_has_passed, grade.labs[:grade.labs.index(lab)])):
-                explained.append(bug)
-            grade = grade.with_result(
-                failure, hints.withheld(explain.blamed(failure, bug)))
+            with optional("the memory check"):
+                failure, bug = _check_memory(lab, build, checks, check)
+                if failure is None or bug is None:
+                    continue
+                # Only the first failure is certain to be on the last screen.
+                if all(map(_has_passed, grade.labs[:grade.labs.index(lab)])):
+                    explained.append(bug)
+                grade = grade.with_result(
+                    failure, hints.withheld(explain.blamed(failure, bug)))
         if _failed(grade) and not explained and \
                 switches.is_on(switches.SUSPECTS):
             from . import culprit, suspects
-            grade = culprit.add(grade, build.builder, build.trials, live)
-            grade = suspects.add(grade, build.builder, build.trials, changed)
+            with optional("the search for the lab with the bug"):
+                grade = culprit.add(grade, build.builder, build.trials, live)
+            with optional("the search for suspects"):
+                grade = suspects.add(grade, build.builder, build.trials,
+                                     changed)
     except KeyboardInterrupt:
         checks.notices.append("The diagnosis was interrupted.")
     for test in _failed(grade):
         _update_page(build, test)
-    return _with_warnings(grade, build, checks, explained)
+    with optional("the list of warnings"):
+        grade = _with_warnings(grade, build, checks, explained)
+    return grade
 
 
 def _failed(grade: Grade) -> list[TestResult]:
@@ -85,7 +95,7 @@ def _failed(grade: Grade) -> list[TestResult]:
 
 def _update_page(build: Build, test: TestResult) -> None:
     if test.page and build.order.pages:
-        with contextlib.suppress(OSError):
+        with optional("the timeline page"), contextlib.suppress(OSError):
             build.order.pages.update_report(test)
 
 

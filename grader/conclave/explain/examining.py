@@ -6,6 +6,7 @@ import contextlib
 from dataclasses import replace
 from typing import Callable
 
+from ..common.optional import optional
 from ..course.results import Grade, LabResult
 from ..engine import policy
 from ..engine.build import Build
@@ -16,13 +17,16 @@ from .student import Student
 def examine(grade: Grade, build: Build, student: Student,
             live: Callable[[str], None]) -> Grade:
     """Finds the failure to report, and what can be said of it at once."""
-    grade = replace(grade, labs=[_assessed(lab, build, student)
-                                 for lab in grade.labs])
+    with optional("the search for the first failing step"):
+        grade = replace(grade, labs=[_assessed(lab, build, student)
+                                     for lab in grade.labs])
     may_run = policy.kind_of(build.order).allows(policy.Feature.EXTRA_RUNS)
     if may_run and not (grade.interrupted or grade.ran_away):
         with contextlib.suppress(KeyboardInterrupt):  # The report follows.
-            grade = _with_checks(grade, build, student, live)
-            grade = _with_shorter_failure(grade, build, live)
+            with optional("the check of the steps"):
+                grade = _with_checks(grade, build, student, live)
+            with optional("the search for a shorter failure"):
+                grade = _with_shorter_failure(grade, build, live)
     return diagnose.from_sources(grade, build)
 
 
@@ -30,7 +34,9 @@ def explain(grade: Grade, build: Build, student: Student,
             check: diagnose.Check, live: Callable[[str], None]) -> Grade:
     """Replays tests to find that failure's cause."""
     grade = diagnose.by_replays(grade, build, check, student.changed, live)
-    return replace(grade, labs=list(map(frontier.settle, grade.labs)))
+    with optional("the search for the first failing step"):
+        grade = replace(grade, labs=list(map(frontier.settle, grade.labs)))
+    return grade
 
 
 def _assessed(lab: LabResult, build: Build, student: Student) -> LabResult:

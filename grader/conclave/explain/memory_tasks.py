@@ -14,6 +14,7 @@ from functools import partial
 from typing import Callable, NamedTuple
 
 from ..common.failure import PASSED
+from ..common.optional import optional
 from ..course.results import LabResult, TestResult, award
 from ..course.spec import EXPLORATION, SIM
 from ..diagnosis import valgrind
@@ -61,6 +62,11 @@ class MemoryTasks:
 
     def after(self, trial: Trial, result: TestResult) -> list[Task]:
         """Notes the end of a run; returns the task that can start now."""
+        with optional("the early memory check"):
+            return self._tasks_after(trial, result)
+        return []
+
+    def _tasks_after(self, trial: Trial, result: TestResult) -> list[Task]:
         if not self._latest:
             self._list_open_runs()
         self._latest[trial.name, trial.stack] = result
@@ -116,10 +122,12 @@ class MemoryTasks:
 
     def _keep(self, job: Job, found: Found) -> None:
         """Only a complete check that found nothing outlives the grade."""
-        key = self._key(job)
-        self._found[key] = found
-        if self._reuse is not None and found.is_complete and not found.bugs:
-            self._reuse.write(_entry(job), key, found.notices)
+        with optional("saving the memory check"):
+            key = self._key(job)
+            self._found[key] = found
+            if self._reuse is not None and found.is_complete \
+                    and not found.bugs:
+                self._reuse.write(_entry(job), key, found.notices)
 
     def _key(self, job: Job) -> str:
         """A digest of all that a check depends on."""

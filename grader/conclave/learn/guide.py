@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Callable, Collection, Mapping, Sequence
 from basics import step_names
 
 from ..common import switches
+from ..common.optional import optional
 from ..course import tasks
 from ..course.course_file import CourseFile
 from ..course.discover import Course, stages_of, test_id
@@ -60,12 +61,9 @@ class StudentGuide(Guide):
 
     def work(self, lab: str) -> LabWork | None:
         if lab not in self._work:
-            try:
+            self._work[lab] = None
+            with optional("the search for unwritten steps"):
                 self._work[lab] = self._read_work(lab)
-            except Exception:
-                if self.is_local:  # No upload may lose its grade for advice.
-                    raise
-                self._work[lab] = None
         return self._work[lab]
 
     def _read_work(self, lab: str) -> LabWork | None:
