@@ -49,7 +49,7 @@ def unpack(archive: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
 def _extract(tar: tarfile.TarFile, member: tarfile.TarInfo,
              into: pathlib.Path) -> None:
     """Writes one file. (TarFile.extract warns on Python 3.12 and 3.13 unless
-    it is given an argument that 3.9 lacks.)"""
+    it is given an argument that 3.11.3 lacks.)"""
     content = tar.extractfile(member)
     if content is not None:
         path = into / member.name

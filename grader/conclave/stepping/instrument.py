@@ -44,9 +44,9 @@ _FLAGS = ["-O0", "-gdwarf-4", "-g2", "-w", "-fPIC", "-fno-omit-frame-pointer",
 _DROPPED = re.compile(r"-[OgfmWpM].*|--(coverage|param=.*)|--?save-temps.*")
 _KEPT = re.compile(
     r"-f((un)?signed-.*|fp-contract=.*|wrapv|short-enums|pack-struct.*"
-    r"|(no-)?common|.*-extensions|gnu89-inline|permissive|stack-reuse=none"
+    r"|(no-)?common|.*-extensions|gnu89-inline|stack-reuse=none"
     r"|zero-init-padding-bits=.*)|-pthread|-Wno-error=.*")
-_DROPPED_WITH_VALUE = ("-mllvm", "-Xclang", "--param", "-MT", "-MF")
+_DROPPED_WITH_VALUE = ("--param", "-MT", "-MF")
 
 
 class Probe(NamedTuple):
@@ -331,8 +331,8 @@ def _untyped_symbols(assembly: str, source: str) -> list[str]:
 
 
 def _compile(command: Sequence[str], source: str, target: str) -> str:
-    """clang describes no extern declarations, so a second pass defines a
-    pointer to each one's type. If that fails, the page omits those values."""
+    """The debug information may lack an extern declaration, so a second pass
+    defines a pointer to its type. If that fails, the page omits its values."""
     command = [*command, "-S", "-o", "-"]
     assembly = subprocess.check_output(
         [*command, "-MMD", "-MP", "-MT", target, "-MF", f"{target}.d.part",

@@ -14,23 +14,20 @@ from . import c_definitions, includes
 from .places import Cause, command
 from .stage_files import Taken, show
 
-# An error of gcc or clang about a file that was not found. The lines up to the
-# next message quote the code.
+# The error about a file that was not found. The lines up to the next
+# message quote the code.
 _NOT_FOUND = re.compile(
     r"^[^:\n]*(?::\d+)+: (?:fatal )?error: "
-    r"(?:(?P<gcc>.+): No such file or directory|'(?P<clang>.+?)' file not "
-    r"found).*\n(?:(?![^\s:][^:\n]*:(?:\d+:| In )|In file ).*\n)*", re.M)
+    r"(?P<operand>.+): No such file or directory"
+    r".*\n(?:(?![^\s:][^:\n]*:(?:\d+:| In )|In file ).*\n)*", re.M)
 _GUARD = re.compile(rb"#\s*(ifndef|pragma\s+once)")
-
-
-def _operand(error: re.Match[str]) -> str:
-    return error["gcc"] or error["clang"]
 
 
 def without(output: str, operands: set[str]) -> str:
     """The compiler's output without its claims that these do not exist."""
     return _NOT_FOUND.sub(
-        lambda error: "" if _operand(error) in operands else error[0], output)
+        lambda error: "" if error["operand"] in operands else error[0],
+        output)
 
 
 def of_c_file(root: pathlib.Path, lab: str, taken: Taken, name: str) -> Cause:
@@ -52,7 +49,7 @@ def of_unreachable(root: pathlib.Path, taken: Taken, name: str, output: str
                    ) -> dict[str, tuple[str, Cause]]:
     """Maps the operand of each failing #include of a C file to the path that
     it means, and to the cause. The compiler stops at the first of them."""
-    failed = set(map(_operand, _NOT_FOUND.finditer(output)))
+    failed = {error["operand"] for error in _NOT_FOUND.finditer(output)}
     operands = [operand
                 for file in c_definitions.included_by(taken.files, name)
                 for _, operand, _ in includes.directives(taken.files[file])]

@@ -16,7 +16,7 @@ from .make_output import ERROR
 ASAN, VALGRIND = "asan", "valgrind"
 
 _NO_SANITIZER = re.compile(r"fsanitize|sanitizer/|[au]b?san[\w.-]*\.(a|o|so)\b"
-                           r"|-l(a|ub)san|clang_rt")
+                           r"|-l(a|ub)san")
 
 
 class Unavailable(Exception):
@@ -44,7 +44,7 @@ class MemcheckBuild:
         if _NO_SANITIZER.search(text):
             raise Unavailable(
                 "this compiler has no AddressSanitizer. Install its runtime "
-                "library (libasan for gcc, libclang-rt-dev for clang).")
+                "library, libasan.")
         raise Unavailable(
             f"the unoptimized build failed: {self._first_error(text)}")
 

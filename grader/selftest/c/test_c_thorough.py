@@ -1,16 +1,16 @@
-"""The C unit tests by every compiler that is at hand, under sanitizers
-and valgrind, and with the stack switch of processors that have no own one."""
+"""The C unit tests under sanitizers and valgrind, and with the stack switch
+of processors that have no own one."""
 
 import subprocess
 import unittest
 
 import c_programs  # by name its test of one program would count as one of ours
 from c_programs import BUILD, built, paths
-from full_run import IS_FULL, only_in_full_run
+from full_run import IS_FULL
 from paths import ROOT
 
 SLOW = 64
-SAMPLE = "co_test", "event_test", "wire_test"  # for clang and Valgrind in CI
+SAMPLE = "co_test", "event_test", "wire_test"  # for Valgrind in CI
 
 
 def sampled(programs):
@@ -23,21 +23,12 @@ class Thorough(unittest.TestCase):
             with self.subTest(path):
                 c_programs.Program(path, *before).runTest()
 
-    def test_clang(self):
-        programs = sampled(paths(BUILD / "clang/release"))
-        built("clang", "release", "tools", *programs)
-        self.run_all(programs)
-
-    def test_sanitized_by_the_default_compiler(self):
-        self.run_all(paths(built("cc", "asan", "tools", "selftest")))
-
-    @only_in_full_run
-    def test_sanitized_by_clang(self):
-        self.run_all(paths(built("clang", "asan", "tools", "selftest")))
+    def test_sanitized(self):
+        self.run_all(paths(built("asan", "tools", "selftest")))
 
     def test_memory_that_was_never_written(self):
         """Sanitizers have seen the others, which fork and kill."""
-        folder = built("cc", "release", "selftest")
+        folder = built("release", "selftest")
         self.run_all([path for path in sampled(paths(folder)) if not
                       path.name.startswith(("host_", "wal_"))],
                      "valgrind", "-q", "--error-exitcode=9")
@@ -47,12 +38,12 @@ class Thorough(unittest.TestCase):
         objects = [BUILD / "ucontext/release" / f"{path.relative_to(ROOT)}.o"
                    for path in ROOT.glob("handout/*/*.[cS]")
                    if "co_switch" in path.read_text()]
-        folder = built("cc", "release", *objects, name="ucontext",
+        folder = built("release", *objects, name="ucontext",
                        words=["CFLAGS=-DCO_UCONTEXT"])
         for name in "co_test", "event_test":
             usual = [BUILD / f"release/grader/selftest/c/{name}.c.o",
                      BUILD / "release/node.a"]
-            built("cc", "release", *usual)
+            built("release", *usual)
             subprocess.run(["cc", *objects, *usual, "-lm", "-o",
                             folder / name], cwd=ROOT, check=True)
             self.assertIn(b"swapcontext", (ROOT / folder / name).read_bytes())

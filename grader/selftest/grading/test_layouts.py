@@ -37,21 +37,6 @@ SAMPLE = ([layouts.header_out_of_reach, layouts.included_c_file,
            layouts.one_name_in_two_files, layouts.header_without_a_guard],
           [layouts.variable_in_a_header, layouts.source_out_of_reach,
            layouts.code_in_a_header_of_the_kit])
-# Only lab code changes its compiler, so that the kit's objects are shared.
-COMPILER = """#!/bin/sh
-case " $* " in *" -c "*/obj/*)
-    for word; do
-        shift
-        case {chosen}:$word in
-        *clang:-fmax-errors=* | *clang:-fpermissive | *clang:-fzero-init-*) ;;
-        *clang:-Wno-error=declaration-* | *clang:-Wno-error=return-mismatch) ;;
-        *) set -- "$@" "$word" ;;
-        esac
-    done
-    exec {chosen} "$@"
-esac
-exec {usual} "$@"
-"""
 
 
 class Layouts(unittest.TestCase):
@@ -70,18 +55,10 @@ class Layouts(unittest.TestCase):
         os.chdir(cls.home)
 
     @contextlib.contextmanager
-    def compiler(self, name):
-        if not shutil.which(name):
-            self.skipTest(f"{name} is not installed")
-        script = self.top / name / "cc"
-        script.parent.mkdir(exist_ok=True)
-        script.write_text(COMPILER.format(chosen=shutil.which(name),
-                                          usual=shutil.which("cc")))
-        script.chmod(0o755)
+    def new_build(self):
         shutil.rmtree(self.home / "build/release/submissions",
                       ignore_errors=True)
-        with mock.patch.dict(os.environ, BUILD="build", MAKEFLAGS="",
-                             PATH=f"{script.parent}:{os.environ['PATH']}"):
+        with mock.patch.dict(os.environ, BUILD="build", MAKEFLAGS=""):
             yield
 
     def student(self, seed, *mistakes):
@@ -137,9 +114,9 @@ class Layouts(unittest.TestCase):
         status, output = self.grade()
         self.assertEqual(status, 0, output)
 
-    def check_generated(self, compiler, half):
-        """In a full run, the two compilers share all mistakes of each seed."""
-        with self.compiler(compiler):
+    def check_generated(self, half):
+        """In a full run, the two halves share all mistakes of each seed."""
+        with self.new_build():
             for seed in range(SEED, SEED + max(COUNT, 1)):
                 mistakes = list(layouts.MISTAKES)
                 random.Random(seed).shuffle(mistakes)
@@ -150,14 +127,12 @@ class Layouts(unittest.TestCase):
                     with self.subTest(seed=seed, mistakes=names):
                         self.repair(self.student(2 * seed + half, *chosen))
 
-    def test_remedies_with_gcc(self):
-        self.check_generated("gcc", 0)
-
-    def test_remedies_with_clang(self):
-        self.check_generated("clang", 1)
+    def test_remedies(self):
+        self.check_generated(0)
+        self.check_generated(1)
 
     def test_two_wrong_includes_of_one_file_are_both_explained(self):
-        with self.compiler("gcc"):
+        with self.new_build():
             student = self.student(1)
             student.create("util.c", "int util(void) { return 1; }\n")
             student.create("MyLimits.h", "")
@@ -166,7 +141,7 @@ class Layouts(unittest.TestCase):
             self.assert_true_of_the_files(student, *self.build())
 
     def test_every_command_gives_the_same_explanation(self):
-        with self.compiler("gcc"):
+        with self.new_build():
             student = self.student(1, layouts.field_in_a_header_of_the_kit)
             _, screen = self.command("make", "-s", "learn", "TASK=rpc/0a")
             status, report = self.grade()
@@ -192,7 +167,7 @@ class Layouts(unittest.TestCase):
 
     def test_only_a_file_that_the_code_needs_is_an_error(self):
         copies = "warmup-old.c", "src/warmup.c", "warmup (1).c"
-        with self.compiler("gcc"):
+        with self.new_build():
             student = self.student(1)
             for name in copies:
                 student.copy_main(name)
@@ -211,7 +186,7 @@ class Layouts(unittest.TestCase):
         solved = (ROOT / "solution/1-rpc/frame.c").read_text()
         copies = "frame-old.c", "frame (1).c", "old/frame.c"
         self.addCleanup(shutil.rmtree, self.home / layouts.LAB / "old")
-        with self.compiler("gcc"):
+        with self.new_build():
             student = self.student(1)
             for name in copies:
                 student.create(name, solved)
@@ -225,7 +200,7 @@ class Layouts(unittest.TestCase):
 
     def test_a_copy_with_later_work_stops_no_lab_and_no_scenario(self):
         solved = (ROOT / "solution/1-rpc/link.c").read_text()
-        with self.compiler("gcc"), tempfile.TemporaryDirectory() as run:
+        with self.new_build(), tempfile.TemporaryDirectory() as run:
             self.student(1).create("link (1).c", solved)
             _, report = self.command("grader/grade", "rpc", "--world", "sim",
                                      "--fail-fast", "--no-memory-checks")

@@ -15,8 +15,9 @@ class LanguageServer:
     def __init__(self, case, root):
         self._root = root
         self._process = subprocess.Popen(
-            ["clangd", "--background-index"], cwd=root, stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+            ["clangd-22", "--background-index"], cwd=root,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL)
         case.addCleanup(self._process.communicate)
         case.addCleanup(self._process.kill)
         self._call("initialize", rootUri=root.as_uri(), capabilities={
@@ -73,7 +74,7 @@ class Index(unittest.TestCase):
         for entry in json.loads(self.database.read_text()):
             self.assertRegex(entry["file"], "^(labs/|handout/(?!older/))")
 
-    @unittest.skipUnless(shutil.which("clangd"), "clangd is not installed")
+    @unittest.skipUnless(shutil.which("clangd-22"), "needs clangd-22")
     def test_definitions_are_real_code_or_a_header(self):
         expected = {"node_now_us": "handout/node/node.c",
                     "await_call": "labs/1-rpc/retry.h",

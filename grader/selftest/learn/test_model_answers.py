@@ -96,14 +96,15 @@ class Answers(unittest.TestCase):
                         r"(?:if|while) \(false\)|- node_now_us\(\)", source),
                         [], f"{file} at step {label}")
 
-    @unittest.skipUnless(shutil.which("clang-format"), "needs clang-format")
+    @unittest.skipUnless(shutil.which("clang-format-22"),
+                         "needs clang-format-22")
     def test_statements_start_where_clang_format_puts_them(self):
         for folder, task in steps():
             for file in dict(task.code):
                 source = answer(folder, task.label).after[file]
                 formatted = subprocess.check_output(
-                    ["clang-format", "--assume-filename=step.c"], input=source,
-                    text=True, cwd=ROOT)
+                    ["clang-format-22", "--assume-filename=step.c"],
+                    input=source, text=True, cwd=ROOT)
                 self.assertEqual(starts_of_statements(source),
                                  starts_of_statements(formatted), task.id)
 

@@ -63,8 +63,8 @@ class Labs(unittest.TestCase):
             with self.subTest(cuts.lab.name):
                 self.assertEqual(list(cuts.undescribed()), [])
 
-    @unittest.skipUnless(shutil.which("clang-format"),
-                         "clang-format is not installed")
+    @unittest.skipUnless(shutil.which("clang-format-22"),
+                         "clang-format-22 is not installed")
     def test_nine_in_ten_steps_are_small(self):
         for is_elective, limit in (False, MAX_LINES), (True, ELECTIVE_LINES):
             sizes = {task.id: cuts.size(task.label)

@@ -120,12 +120,11 @@ class Make(unittest.TestCase):
                 self.assertIn(f"\n  {target} ", self.make("-C", str(tree), "help"))
 
     def test_a_compilers_other_outputs_are_named_after_the_object(self):
-        for compiler in filter(shutil.which, ("gcc", "clang")):
-            self.make("objects-2-election", f"BUILD={self.folder / 'build'}",
-                      f"CC={compiler}", "CFLAGS=-O0 --coverage -gsplit-dwarf")
-            self.assertEqual(
-                sorted(os.listdir(self.folder / "out/obj/2-election")),
-                [f"election.c.{end}" for end in ("d", "dwo", "gcno", "o")])
+        self.make("objects-2-election", f"BUILD={self.folder / 'build'}",
+                  "CFLAGS=-O0 --coverage -gsplit-dwarf")
+        self.assertEqual(
+            sorted(os.listdir(self.folder / "out/obj/2-election")),
+            [f"election.c.{end}" for end in ("d", "dwo", "gcno", "o")])
 
     def test_a_dry_run_runs_nothing(self):
         for target in ("grade", "test-all", "demo", "handout", "bench-rpc"):

@@ -210,8 +210,5 @@ class Displayed(unittest.TestCase):
     def test_gcc(self):
         self.check(recorded.native())
 
-    def test_clang(self):
-        self.check(recorded.clang())
-
     def test_the_other_architecture(self):
         self.check(recorded.emulated())

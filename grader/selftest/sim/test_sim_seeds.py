@@ -86,16 +86,11 @@ class Reference(unittest.TestCase):
         words = ("seeds=20", "nodes=0", "hashes=1")
         sim, code = reference()
         expected = self.explore(sim, code, *words)
-        builds = [("debug", ""), ("asan", "")]
-        if shutil.which("clang"):
-            builds += [("release", "clang"), ("asan", "clang")]
-        # CI takes the two builds that other tests need too.
-        for flavour, compiler in builds if IS_FULL else builds[1:3]:
-            with self.subTest(flavour=flavour, compiler=compiler or "cc"):
-                build = BUILD / compiler if compiler else BUILD
-                self.assertEqual(
-                    self.explore(*reference(flavour, compiler, build), *words),
-                    expected)
+        # CI takes the build that other tests need too.
+        for flavour in ("debug", "asan") if IS_FULL else ("asan",):
+            with self.subTest(flavour):
+                self.assertEqual(self.explore(*reference(flavour), *words),
+                                 expected)
 
     def test_a_schedule_can_be_kept_and_replayed(self):
         sim, code = reference()

@@ -2,7 +2,6 @@
 the lines that say why."""
 
 import pathlib
-import shutil
 import subprocess
 import unittest
 
@@ -36,10 +35,7 @@ def paths(folder):
             for path in sorted(ROOT.glob("grader/selftest/c/**/*_test.c"))]
 
 
-def built(compiler, flavour, *targets, words=(), name=""):
+def built(flavour, *targets, words=(), name=""):
     """Builds targets without a warning. Other tests use the same objects."""
-    if not shutil.which(compiler):
-        raise unittest.SkipTest(f"{compiler} is not installed")
-    other = "" if compiler == "cc" else compiler
-    return make(*targets, *words, "WERROR=1", flavour=flavour, compiler=other,
-                build=BUILD / (name or other)).relative_to(ROOT)
+    return make(*targets, *words, "WERROR=1", flavour=flavour,
+                build=BUILD / name).relative_to(ROOT)

@@ -152,13 +152,13 @@ def native():
     return tools
 
 
-def clang():
+def with_other_flags():
     """Its flags would each break a recording, if they reached it."""
-    return Tools("clang", [
-        "CC=clang", "CONCLAVE_CROSS=1", "FLAVOUR=debug",
-        f"BUILD={build_word()}/clang", "LDFLAGS=-s -Wl,--gc-sections",
+    return Tools("flags", [
+        "CONCLAVE_CROSS=1", "FLAVOUR=debug",
+        f"BUILD={build_word()}/flags", "LDFLAGS=-s -Wl,--gc-sections",
         "CFLAGS=-fno-plt -g0 -fomit-frame-pointer -ffunction-sections "
-        "-fstack-protector-all"], needs=["clang"])
+        "-fstack-protector-all"])
 
 
 def emulated():

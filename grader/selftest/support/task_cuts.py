@@ -27,9 +27,9 @@ MAX_LINES = 40
 def _lines(source: str) -> list[str]:
     """The lines of code, in the project's layout if clang-format is there."""
     text = re.sub(r"\s*\n", "\n", c_source.without_comments(source))
-    if shutil.which("clang-format"):
+    if shutil.which("clang-format-22"):
         text = subprocess.check_output(
-            ["clang-format", "--assume-filename=step.c"], input=text,
+            ["clang-format-22", "--assume-filename=step.c"], input=text,
             text=True, cwd=ROOT)
     return [line for line in text.splitlines() if line]
 
