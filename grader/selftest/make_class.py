@@ -262,7 +262,8 @@ def mixed(names: Tuple[str, ...] = STAGES[:1]) -> List[Student]:
         ("jan", lambda path: as_folder(path, {
             **under("monday", older), **under("friday", whole)})),
         ("kira", lambda path: as_folder(path, calling("strdup(\"x\");"))),
-        ("luis", lambda path: as_folder(path, calling("usleep(1);"))),
+        ("luis", lambda path: as_folder(
+            path, calling("int usleep(unsigned); usleep(1);"))),
     ]
 
 

@@ -50,11 +50,18 @@ class Compiler(Planted):
         self.assertNotIn("warning", self.grade())
 
     def test_a_forbidden_call_shows_its_line_even_if_it_is_not_reached(self):
-        code = ("/* usleep(1) in a comment */\nstatic void planted(void)\n{\n"
-                "    if (node_id() %s 0)\n        usleep(1); /* here */\n}")
+        code = ("/* sleep(1) in a comment */\n#include <unistd.h>\n"
+                "static void planted(void)\n{\n"
+                "    if (node_id() %s 0)\n        sleep(1); /* here */\n}")
         for comparison in (">=", "<"):
             self.plant(code % comparison)
             self.assert_shows(self.grade(), self.line("here"), "await_sleep")
+
+    def test_a_forbidden_call_that_c23_does_not_declare_names_its_repair(self):
+        self.plant("#include <unistd.h>\nstatic void planted(void)\n{\n"
+                   "    usleep(1); /* here */\n}")
+        self.assert_shows(self.grade(), "error: implicit declaration",
+                          self.line("here"), "await_sleep")
 
 
 class Crashes(Planted):

@@ -13,7 +13,7 @@ from conclave.common import switches
 from conclave.common.optional import SKIPPED
 from paths import ROOT
 
-SLOW = 10
+SLOW = 11
 TEST = "election/one_vote_a_term"
 # Breaks the functions that its first argument names, and then grades.
 PROGRAM = """

@@ -25,7 +25,7 @@ from learner import Workspace
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 24
+SLOW = 21
 COUNT = int(os.environ.get("TYPOS") or IS_FULL)
 SEED = os.environ.get("TYPO_SEED") or "1"
 LABS = [course.lab for course in discover.load_all(ROOT / "labs")
