@@ -1,30 +1,17 @@
 #!/bin/sh
-# clean.sh BUILD - deletes what the kit has made in a build directory.
+# clean.sh BUILD - deletes the build directory, if it is the kit's build/ or lies inside it.
 #
-# build/ is the kit's own, and so is the container's build/linux/.
-# Another directory may hold the user's files too, so an entry is deleted only
-# if the kit uses its name, and if it is not in the list of what was there before
-# the first build (settings.mk and launch.py write that).
-# Rarer outputs with common names, such as patches/, are left to the user.
+# Any other directory may hold the user's files too.
 
-case $1 in build | build/linux) exec rm -rf "$1" ;; esac
-[ -d "$1" ] || exit 0
-before=$1/.before-conclave
+path=$(realpath -ms -- "$1") || exit
+# A link on the way may lead out of build/. If the last name is a link, only the link goes.
+parent=$(realpath -m -- "${path%/*}/") || exit
+path=${parent%/}/${path##*/}
+case $path in
+"$(pwd -P)/build" | "$(realpath -m build)"/*) exec rm -rf -- "$path" ;;
+esac
 
-if [ -f "$before" ]; then
-    for path in "$1"/*; do
-        name=${path##*/}
-        case $name in
-        demo | demo-*) [ -f "$path/demo.json" ] || continue ;;
-        release | debug | asan | x86_64 | aarch64 | clang | needs | needs-libuv | \
-            tried-libuv | cache | cluster.conf | submission.tar.gz | \
-            playground | tours | learn | debugged-test | last-failures | \
-            passed | timelines | untrusted-archives | handout | mutants) ;;
-        *) continue ;;
-        esac
-        grep -qxF -e "$name" "$before" || rm -rf -- "$path" "$1/.$name.lock" || exit
-    done
-    rm -f -- "$before"
-fi
-rmdir -- "$1" 2>/dev/null || [ -z "$(ls -A -- "$1")" ] ||
-    echo "The other files in $1 stay, because they may be yours."
+[ -e "$path" ] || exit 0
+quoted=$(printf '%s\n' "$path" | sed "s/'/'\\\\''/g")
+echo "Nothing was deleted, because BUILD is outside the kit's build/. If it holds none of"
+echo "your own files, delete it with: rm -rf '$quoted'"

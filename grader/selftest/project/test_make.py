@@ -53,38 +53,6 @@ class Make(unittest.TestCase):
     def touch(self, path):
         path.write_text(path.read_text() + "\n")
 
-    def test_clean_deletes_only_what_the_kit_made(self):
-        kit, build = self.folder / "kit", self.folder / "scratch"
-        shutil.copytree(ROOT / "grader/make", kit / "grader/make")
-        for name in "Makefile", "grader/needs", "grader/launch.py":
-            shutil.copy(ROOT / name, kit / name)
-
-        def add(*names):
-            for name in names:
-                (build / name).mkdir(parents=True)
-
-        def make(target):
-            subprocess.run(["make", "-s", target, f"BUILD={build}"], cwd=kit,
-                           check=True, stdout=subprocess.DEVNULL)
-
-        add("thesis", "debug")
-        make("clean")
-        make(f"{build}/needs")
-        later = "notes", "demo-slides", "kit-1.0", "patches"
-        add("release", "demo-rpc", *later)
-        (build / "demo-rpc/demo.json").touch()
-        make("clean")
-        self.assertCountEqual(os.listdir(build), ["thesis", "debug", *later])
-        shutil.rmtree(build)
-        make(f"{build}/needs")
-        add("release")
-        make("clean")
-        self.assertFalse(build.exists())
-        build = kit / "build/linux"  # The container's, as an older kit left it.
-        add("release")
-        subprocess.run(["make", "-s", "clean", "BUILD=build/linux"], cwd=kit, check=True)
-        self.assertFalse(build.exists())
-
     def test_help_lists_the_targets_of_every_user(self):
         text = self.make("help")
         self.assertEqual(self.status, 0)
