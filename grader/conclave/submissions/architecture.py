@@ -2,7 +2,8 @@
 
 Students use x86-64 and, in a container on Apple Silicon, ARM64. The
 instructor's compiler builds for one of them, and a cross compiler, if
-installed, for the other.
+installed, for the other. Few systems have GCC 16 as a cross compiler, so clang
+may take its place, with the linker and the C library of an older GCC.
 """
 
 from __future__ import annotations
@@ -15,6 +16,8 @@ import sys
 from dataclasses import dataclass
 
 ARCHITECTURES = ("x86_64", "aarch64")
+_CLANG = "clang-22"
+_GCC_MAJOR = 16
 
 
 @dataclass(frozen=True)
@@ -29,8 +32,15 @@ class Target:
         """The native compiler's flags need not suit a cross compiler."""
         if not self.is_cross:
             return []
-        return ["CONCLAVE_CROSS=1", f"CC={self.compiler}", "FLAVOUR=release",
+        command = self.compiler
+        if command == _CLANG:
+            command += f" --target={self.name}-linux-gnu"
+        return ["CONCLAVE_CROSS=1", f"CC={command}", "FLAVOUR=release",
                 f"BUILD={self.below(build)}", "CFLAGS=", "LDFLAGS="]
+
+    def is_installed(self) -> bool:
+        """Whether the compiler and the matching binutils are on PATH."""
+        return all(map(shutil.which, (self.compiler, self.strip())))
 
     def below(self, directory: str) -> str:
         """A cross compiler's files go into a subdirectory."""
@@ -60,7 +70,20 @@ def native() -> Target:
 
 def cross(name: str) -> Target:
     """The cross compiler of an architecture, whether installed or not."""
-    return Target(name, f"{name}-linux-gnu-gcc", is_cross=True)
+    triple = f"{name}-linux-gnu"
+    for compiler in f"{triple}-gcc", f"{triple}-gcc-{_GCC_MAJOR}":
+        if _major_version(compiler) >= _GCC_MAJOR:
+            return Target(name, compiler, is_cross=True)
+    return Target(name, _CLANG, is_cross=True)
+
+
+def _major_version(compiler: str) -> int:
+    """0 if this GCC is not installed."""
+    try:
+        version = subprocess.check_output([compiler, "-dumpversion"])
+        return int(version.partition(b".")[0])
+    except (OSError, ValueError, subprocess.CalledProcessError):
+        return 0
 
 
 @functools.lru_cache(maxsize=None)
@@ -76,13 +99,15 @@ def targets(what: str, is_local: bool = False) -> list[Target]:
     for name in ARCHITECTURES:
         if name == native().name:
             continue
-        if shutil.which(cross(name).compiler):
-            found.append(cross(name))
+        target = cross(name)
+        if target.is_installed():
+            found.append(target)
             continue
         users = "Apple Silicon" if name == "aarch64" else "Intel or AMD"
         package = f"gcc-{name.replace('_', '-')}-linux-gnu"
         print(f"Warning: students with {users} processors cannot use {what}, "
-              f"because {cross(name).compiler} is not installed. Install it "
-              f"(on Debian and Ubuntu: {package}), and run this command "
-              "again.", file=sys.stderr)
+              f"because no C23 cross compiler for {name} is installed. "
+              f"Install one (on Debian and Ubuntu: {package}, and {_CLANG} "
+              f"if that is older than GCC {_GCC_MAJOR}), and run this "
+              "command again.", file=sys.stderr)
     return found

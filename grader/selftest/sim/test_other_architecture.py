@@ -40,7 +40,7 @@ def make(*arguments):
                     *OTHER.make_variables(build_word())], cwd=ROOT, check=True)
 
 
-@unittest.skipUnless(shutil.which(OTHER.compiler) and shutil.which(QEMU[0]),
+@unittest.skipUnless(OTHER.is_installed() and shutil.which(QEMU[0]),
                      f"{OTHER.compiler} or {QEMU[0]} is not installed")
 class OtherArchitecture(unittest.TestCase):
     def setUp(self):
@@ -118,10 +118,17 @@ class OtherArchitecture(unittest.TestCase):
 
 
 class WithoutCrossCompiler(unittest.TestCase):
+    def test_clang_stands_in_only_for_an_older_gcc(self):
+        for version, compiler in ((b"12\n", "clang-22"),
+                                  (b"16.1.0\n", "aarch64-linux-gnu-gcc")):
+            with mock.patch("subprocess.check_output", return_value=version):
+                self.assertEqual(architecture.cross("aarch64").compiler,
+                                 compiler)
+
     def test_the_instructor_is_warned(self):
         with mock.patch.object(shutil, "which", lambda name: None), \
                 mock.patch("sys.stderr", io.StringIO()) as errors:
             self.assertEqual(architecture.targets("a sample"),
                              [architecture.native()])
         self.assertRegex(errors.getvalue(),
-                         f"cannot use a sample, because {OTHER.compiler}")
+                         f"cannot use a sample, because .* for {OTHER.name} ")
