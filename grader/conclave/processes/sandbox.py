@@ -189,7 +189,9 @@ def _open_for_sandbox(path: pathlib.Path, with_content: bool) -> None:
     if top in (None, privacy.ROOT) or not path.exists():
         return
     for parent in path.parents:
-        if top in parent.parents or parent == build and not build.stat().st_mode & 0o070:
+        # BUILD may lie inside build/, which is private too.
+        is_build = parent == build or parent.is_relative_to(privacy.ROOT / "build")
+        if top in parent.parents or is_build and not parent.stat().st_mode & 0o070:
             _admit(parent.resolve())
     for inner in (path, *path.rglob("*")) if with_content else ():
         with contextlib.suppress(FileNotFoundError):  # make renames its products.

@@ -40,7 +40,8 @@ def namespaces(said: str) -> str:
     if any((SYSTEM / name).exists() for name in _OF_CONTAINERS):
         return ("bubblewrap is installed, but this container does not allow "
                 "namespaces: start it with --security-opt seccomp=unconfined, "
-                "or grade outside it")
+                "and the same for systempaths and apparmor, or grade outside "
+                "it")
     return (f"bubblewrap is installed, but cannot create namespaces ({said}): "
             "grade as root, or on another machine")
 

@@ -89,6 +89,14 @@ class Container(Scratch):
         self.assertEqual(values(run, "--volume"), [f"{ROOT}:{ROOT}"])
         self.assertEqual(values(run, "--publish"), [])
 
+    def test_bubblewrap_can_mount_proc_but_root_keeps_its_cover(self):
+        needed = {"systempaths=unconfined", "apparmor=unconfined"}
+        for kind in "docker", "podman":
+            run = self.calls(kind=kind)[-1]
+            self.assertLess(needed, set(values(run, "--security-opt")))
+        as_root = self.calls(kind="rootless")[-1]
+        self.assertFalse(needed & set(values(as_root, "--security-opt")))
+
     def test_the_image_is_built_once(self):
         self.calls("help")
         calls = self.calls()
