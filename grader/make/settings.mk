@@ -28,9 +28,20 @@ SEALED ?=
 # CONCLAVE_CROSS=1: CC is a cross compiler, which has no libuv and whose programs do not run
 # here (grader/conclave/submissions/architecture.py). It builds simulated nodes.
 NEEDS := $(if $(SEALED)$(CONCLAVE_CROSS),,$(BUILD)/needs)
-# python3, or a python3.N if that is too old. The grader passes its own.
-python := $(if $(CONCLAVE_PYTHON),$(call q,$(CONCLAVE_PYTHON)),$(or $(shell \
-    sh grader/needs --python 2>/dev/null),python3))
+# python3, or a python3.N if that is too old. The grader passes its own. While a tool is
+# missing, each use looks again, because this make may have installed it.
+find_python = $(shell sh grader/needs --python 2>/dev/null)
+found_python := $(if $(CONCLAVE_PYTHON),$(call q,$(CONCLAVE_PYTHON)),$(find_python))
+python = $(or $(found_python),$(find_python),python3)
+
+# cc, or gcc-16 if that is too old. The grader passes its choice, and removes the
+# mark of a successful check when the compiler changes (conclave/common/contents.py).
+given_cc := $(CC)
+find_cc = $(shell CC=$(call q,$(given_cc)) sh grader/needs --compiler 2>/dev/null)
+uses_cc := $(and $(NEEDS),$(filter-out help _overview clean update,$(MAKECMDGOALS)))
+is_cc_checked := $(if $(uses_cc),$(if $(CONCLAVE_PYTHON),$(wildcard $(NEEDS))),yes)
+found_cc := $(if $(is_cc_checked),$(CC),$(find_cc))
+override CC = $(or $(found_cc),$(find_cc),$(given_cc))
 
 ifneq ($(words $(BUILD)),1)
 $(error BUILD='$(BUILD)' must be one directory name without spaces)
@@ -74,16 +85,8 @@ $(if $(and $(private_mode),$(filter-out help _overview clean,$(MAKECMDGOALS))),\
     $(shell mkdir -p $(private_mode) $(BUILD) 2>/dev/null))
 endif
 
-# Another directory may hold the user's files, which make clean keeps (clean.sh).
-ifneq ($(BUILD),build)
-ifeq ($(wildcard $(BUILD)/.before-conclave)$(is_dry),)
-$(if $(filter-out help _overview clean,$(MAKECMDGOALS)),$(shell \
-    { mkdir -p $(BUILD) && ls -A $(BUILD) >$(BUILD)/.before-conclave; } 2>/dev/null))
-endif
-endif
-
 # What is missing on this machine is installed before anything is compiled.
-$(BUILD)/needs: grader/needs
+$(BUILD)/needs: grader/needs $(if $(found_cc),,FORCE)
 	@sh grader/needs --simulator && mkdir -p $(private_mode) $(BUILD) && touch $@
 
 # Only real nodes and their proxy need libuv (grader/conclave/submissions/libuv.py).

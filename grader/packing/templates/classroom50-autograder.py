@@ -11,13 +11,21 @@ import tempfile
 here = pathlib.Path(__file__).resolve().parent
 checkout = pathlib.Path.cwd()
 labs = checkout / "labs"
-with tempfile.TemporaryDirectory() as kit:
+with tempfile.TemporaryDirectory() as kit, \
+        tempfile.TemporaryDirectory() as tools:
     subprocess.run(["tar", "xf", str(here / "kit.tar.gz"), "-C", kit],
                    check=True)
-    if subprocess.run(["sh", "grader/needs"], cwd=kit).returncode:
-        sys.exit("::error::this runner lacks a tool that Conclave needs")
+    # The runner's own compiler is older than GCC 16.
+    if subprocess.run(["sh", "grader/needs", "--check"], cwd=kit,
+                      capture_output=True).returncode:
+        if subprocess.run(["sh", "grader/toolchain", tools],
+                          cwd=kit).returncode:
+            sys.exit("::error::GCC 16 could not be installed on this runner")
+        os.environ["PATH"] = f"{tools}/bin:{os.environ['PATH']}"
+    python = subprocess.check_output(["sh", "grader/needs", "--python"],
+                                     cwd=kit, text=True).strip()
     status = subprocess.run(
-        [sys.executable, "-B", "-m", "classroom.drive", "classroom50",
+        [python, "-B", "-m", "classroom.drive", "classroom50",
          str(labs if labs.is_dir() else checkout), str(checkout)], cwd=kit,
         env={**os.environ, "PYTHONPATH": os.path.join(kit, "grader")}
     ).returncode

@@ -260,6 +260,48 @@ class Needs(unittest.TestCase):
         self.tool("cc", "cat >/dev/null; exit 1")
         self.assertIn("needs compiler,", self.run_needs("--simulator")[1])
 
+    def make_cc_old(self):
+        self.tool("cc", 'case $1 in --version) echo gcc 12; exit;; esac\n'
+                        'case $(cat) in *__GNUC__*) exit 1;; esac')
+
+    def test_gcc_16_replaces_only_an_old_default_compiler(self):
+        self.tool("gcc-16", "cat >/dev/null")
+        self.assertEqual(self.run_needs("--compiler"), (0, "cc\n"))
+        self.make_cc_old()
+        self.assertEqual(self.run_needs("--compiler"), (0, "gcc-16\n"))
+        self.assertEqual(self.run_needs(), (0, ""))
+        self.assertEqual(self.run_needs("--compiler", CC="env cc"), (1, ""))
+        status, output = self.run_needs(CC="env cc")
+        self.assertEqual(status, 1)
+        self.assertIn("but 'env cc' is gcc 12.\nUnset CC", output)
+
+    def test_gcc_16_is_installed_where_the_system_has_it(self):
+        self.make_cc_old()
+        self.tool("apt-cache", "exit 0")
+        self.manager("apt-get", self.makes("gcc-16"))
+        self.assertEqual(self.run_needs()[0], 0)
+        self.assertEqual(self.calls(), ["apt-get install -y -q gcc-16 libc6-dev"])
+
+    def test_an_older_gcc_is_never_installed(self):
+        self.tool("apt-cache", '[ "$2" = gcc ]')
+        self.manager("apt-get", "exit 0")
+        for change in self.make_cc_old, lambda: self.without("cc"):
+            change()
+            status, output = self.run_needs()
+            self.assertEqual((status, self.calls()), (1, []))
+            self.assertIn("apt-get offers no GCC 16", output)
+            self.assertIn("    sh grader/toolchain ~/conclave-tools\n", output)
+
+    def test_rocky_linux_9_gets_libuv_and_a_newer_python(self):
+        here = self.bin / "have-libuv"
+        self.tool("cc", self.without_libuv_until(here))
+        self.tool("python3", "exit 1")
+        self.manager("dnf", f'case "$*" in *=crb*) touch {here}; {self.makes("python3.12")};; '
+                            "*) exit 1;; esac")
+        self.assertEqual(self.run_needs()[0], 0)
+        self.assertEqual(self.calls()[-1],
+                         "dnf install -y -q --enablerepo=crb python3.12 libuv-devel")
+
     def test_a_newer_python_is_found_next_to_an_old_one(self):
         self.tool("python3.11", "exit 0")
         self.assertEqual(self.run_needs("--python"), (0, "python3\n"))
