@@ -1,7 +1,8 @@
 # Compiles the kit and the labs' code into objects.
 
 # An object is compiled again when one of these files changes.
-RULES := Makefile $(addprefix grader/make/,settings.mk compiler.mk labs.mk flags.mk compile.mk)
+RULES := Makefile $(addprefix grader/make/,settings.mk compiler.mk labs.mk bundles.mk flags.mk \
+                      compile.mk)
 
 $(filter-out $(SIM),$(HOST) $(PROXY)): | $(NEEDS:=-libuv)
 
@@ -45,8 +46,8 @@ keep_object = && mv -f $(part_d) $(@:.o=.d) $(keep)
 define compile
 $(call say,CC,$<)
 $(if $(wildcard $(@D)),,@mkdir -p $(@D))
-$(Q)$(cache)$(COMPILE) $(STAGE_FLAGS) $(PIC) $(INCLUDES) $(prelude:%=-include %) \
-    $(if $(prelude),$(if $(is_release),-g1)) -MMD -MP -MT $@ -MF $(part_d) \
+$(Q)$(cache)$(COMPILE) $(STAGE_FLAGS) $(PIC) $(INCLUDES) $(BUNDLE_FLAGS) \
+    $(prelude:%=-include %) $(if $(prelude),$(LINES_ONLY)) -MMD -MP -MT $@ -MF $(part_d) \
     -c $< -o $(part) $(if $(keeps_warnings),2>$@.log) $(keep_object) \
     $(if $(keeps_warnings),; status=$$?; [ ! -s $@.log ] || cat $@.log >&2; exit $$status)
 endef
@@ -64,6 +65,13 @@ $(O)/handout/uv/main.c.o: $(wildcard grader/VERSION)
 
 $(O)/%.S.o: %.S $(RULES) $(O)/commands | $(NEEDS)
 	$(compile)
+
+define bundle_rule
+$1: private BUNDLE_FLAGS = $$(call bundle_flags,$($1.files))
+$1: $(lastword $($1.files)) $($1.files) $(RULES) $(O)/commands | $(NEEDS)
+	$$(compile)
+endef
+$(foreach one,$(BUNDLES),$(eval $(call bundle_rule,$(one))))
 endif
 
 # A stage's objects: $1 is the lab's name, $2 its folder.

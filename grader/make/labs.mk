@@ -34,12 +34,13 @@ asked = $(if $(filter environment,$(origin LAB)),$(filter $(NAMES) $(NAMES:=.%),
 
 objects = $(patsubst %,$(O)/%.o,$(filter-out %_test.c,$(call kit_files,$1)))
 in = $(call objects,$(foreach folder,$2,$1/$(folder)/*.c))
+include grader/make/bundles.mk
 
-NODE := $(call in,handout,runtime raft tables clients) \
-        $(call objects,handout/runtime/*.S handout/node/node*.c)
+NODE := $(call bundled,$(call in,handout,runtime raft tables clients) \
+            $(call objects,handout/runtime/*.S handout/node/node*.c))
 # CONCLAVE_NO_HOST=1: no real node is built, and no lab uses a name of the libuv host.
-HOST := $(if $(CONCLAVE_NO_HOST),,$(call in,handout,uv))
-app = $(call objects,$(addprefix handout/,$($1.app)))
+HOST := $(if $(CONCLAVE_NO_HOST),,$(call bundled,$(call in,handout,uv)))
+app = $(call bundled,$(call objects,$(addprefix handout/,$($1.app))))
 
 # The simulated world, and what is linked into every node that it loads.
 SHIM := $(call objects,grader/sim/shim.c)
@@ -56,8 +57,10 @@ ifneq ($(is_lean),)
 SIM := $(filter-out $(addprefix $(O)/grader/,sim/explore/% linear/% sim/commands/bench.% \
            sim/commands/tell.%),$(SIM)) $(call in,grader,sim/lean)
 endif
-PROXY := $(call in,grader,net proxy) $(call objects,grader/rules/rule.c)
-CHECK := $(call in,grader,linear linear/command) $(call objects,grader/net/alloc.c)
+SIM := $(call bundled,$(SIM))
+PROXY := $(call bundled,$(call in,grader,net proxy) $(call objects,grader/rules/rule.c))
+CHECK := $(call bundled,$(call in,grader,linear linear/command) \
+             $(call objects,grader/net/alloc.c))
 CONFINE := $(call in,grader,confine)
 
 C_FILES = $(call kit_files,$(foreach top,handout labs solution grader,\

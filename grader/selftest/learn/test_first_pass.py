@@ -35,8 +35,8 @@ class FirstPass(unittest.TestCase):
         work.save(FILE, "".join(lines))
         share_objects(work.home)
         unneeded = [built / name for name in (
-            "handout/uv/main.c.o", "grader/sim/explore/explore.c.o",
-            "grader/linear/lin.c.o")]
+            "handout/uv/main.c.o", "grader/sim/explore/first.bundle.c.o",
+            "grader/linear/search.bundle.c.o")]
         for path in unneeded:
             path.unlink()
         screen = work.run("make", "learn")
