@@ -19,7 +19,6 @@
  * what etcd compresses is not looked at.
  */
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

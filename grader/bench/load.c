@@ -13,7 +13,6 @@
  * The words MIX # @ send SET # @ and GET # in turn.
  */
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -53,7 +53,8 @@ static double switch_ns(void)
     return (double)(uv_hrtime() - start) / ROUNDS / 2;
 }
 
-__attribute__((noinline)) static void bare(void)
+[[gnu::noinline]]
+static void bare(void)
 {
     calls++;
 }

@@ -5,8 +5,6 @@
 #ifndef CONCLAVE_CONFINE_CALLS_H
 #define CONCLAVE_CONFINE_CALLS_H
 
-#include <stdbool.h>
-
 /* For a real node: libuv's, but no process, no signal to others, no way to
  * another's memory, no socket but TCP. 0, or -1 and errno. */
 int calls_of_node(void);

@@ -48,10 +48,10 @@ struct ruleset {
     uint64_t scoped; /* what does not leave the fence at all */
 };
 
-struct path_rule {
+struct [[gnu::packed]] path_rule {
     uint64_t rights; /* over what lies there */
     int32_t fd;      /* of the file or folder */
-} __attribute__((packed));
+};
 
 struct port_rule {
     uint64_t rights; /* to it */

@@ -13,8 +13,6 @@
 #ifndef CONCLAVE_CONFINE_FENCE_H
 #define CONCLAVE_CONFINE_FENCE_H
 
-#include <stdbool.h>
-
 #define FENCE_PORTS_ABI   4 /* from here on ports are fenced, too */
 #define FENCE_SIGNALS_ABI 6 /* and signals to those outside */
 

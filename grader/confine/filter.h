@@ -15,7 +15,6 @@
 #ifndef CONCLAVE_CONFINE_FILTER_H
 #define CONCLAVE_CONFINE_FILTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/syscall.h>
@@ -38,34 +37,16 @@ struct filter_rule {
     bool is_negated;             /* or, with this, any others */
 };
 
-#define ALLOWED(name)                            \
-    {                                            \
-        SYS_##name, FILTER_ALLOW, 0, 0, 0, false \
-    }
-#define REFUSED(name)                             \
-    {                                             \
-        SYS_##name, FILTER_REFUSE, 0, 0, 0, false \
-    }
-#define TRAPPED(name)                           \
-    {                                           \
-        SYS_##name, FILTER_TRAP, 0, 0, 0, false \
-    }
-#define ABSENT(name)                              \
-    {                                             \
-        SYS_##name, FILTER_ABSENT, 0, 0, 0, false \
-    }
-#define ALLOWED_IF(name, argument, mask, value)                \
-    {                                                          \
-        SYS_##name, FILTER_ALLOW, argument, mask, value, false \
-    }
-#define REFUSED_IF(name, argument, mask, value)                 \
-    {                                                           \
-        SYS_##name, FILTER_REFUSE, argument, mask, value, false \
-    }
-#define REFUSED_UNLESS(name, argument, mask, value)            \
-    {                                                          \
-        SYS_##name, FILTER_REFUSE, argument, mask, value, true \
-    }
+#define ALLOWED(name) {SYS_##name, FILTER_ALLOW, 0, 0, 0, false}
+#define REFUSED(name) {SYS_##name, FILTER_REFUSE, 0, 0, 0, false}
+#define TRAPPED(name) {SYS_##name, FILTER_TRAP, 0, 0, 0, false}
+#define ABSENT(name)  {SYS_##name, FILTER_ABSENT, 0, 0, 0, false}
+#define ALLOWED_IF(name, argument, mask, value) \
+    {SYS_##name, FILTER_ALLOW, argument, mask, value, false}
+#define REFUSED_IF(name, argument, mask, value) \
+    {SYS_##name, FILTER_REFUSE, argument, mask, value, false}
+#define REFUSED_UNLESS(name, argument, mask, value) \
+    {SYS_##name, FILTER_REFUSE, argument, mask, value, true}
 
 /* Whether this system and this processor can filter. */
 bool filter_works(void);

@@ -70,13 +70,15 @@ static const struct {
     {"nproc", RLIMIT_NPROC},
 };
 
-_Noreturn static void fail(const char *what, const char *which)
+[[noreturn]]
+static void fail(const char *what, const char *which)
 {
     fprintf(stderr, "confine: %s%s: %s\n", what, which, strerror(errno));
     exit(EXIT_CONFINE);
 }
 
-_Noreturn static void refuse(const char *why, const char *word)
+[[noreturn]]
+static void refuse(const char *why, const char *word)
 {
     fprintf(stderr, "confine: %s%s\n%s", why, word, usage);
     exit(EXIT_CONFINE);
@@ -163,7 +165,8 @@ static void become(long user)
         fail("cannot switch to the other user", "");
 }
 
-_Noreturn static void run(const struct order *order, char **words)
+[[noreturn]]
+static void run(const struct order *order, char **words)
 {
     struct fence fence = {.fd = -1};
 

@@ -3,6 +3,7 @@
  */
 #include "lin_model.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -121,7 +122,7 @@ static bool apply_incrby(struct values *values, const struct step *step,
         is_sum = old->is_integer;
         sum = old->integer;
     }
-    is_sum = is_sum && !__builtin_add_overflow(sum, step->number, &sum);
+    is_sum = is_sum && !ckd_add(&sum, sum, step->number);
     if (!is_sum || (!is_optional && step->is_refused))
         return is_optional || (!is_sum && step->is_refused);
     value = values_integer(values, sum);

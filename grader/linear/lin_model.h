@@ -11,7 +11,6 @@
 #ifndef CONCLAVE_LIN_MODEL_H
 #define CONCLAVE_LIN_MODEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lin_values.h"

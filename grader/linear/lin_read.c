@@ -6,7 +6,6 @@
 #include "lin_read.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

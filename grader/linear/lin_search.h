@@ -10,7 +10,6 @@
 #ifndef CONCLAVE_LIN_SEARCH_H
 #define CONCLAVE_LIN_SEARCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lin.h"

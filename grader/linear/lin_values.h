@@ -10,7 +10,6 @@
 #ifndef CONCLAVE_LIN_VALUES_H
 #define CONCLAVE_LIN_VALUES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -27,8 +27,8 @@ soak: $(BUILD)/needs ##+ grade correct code with many secrets, and print each te
 coverage: $(BUILD)/needs ##+ list the solution's statements that no public test runs: LAB=kv
 	$(now)MAKEFLAGS= PYTHONPATH=grader $(python) -B -m conclave.bugs.coverage $(asked) $(ARGS)
 
-format: ##+ format all C files with clang-format
-	clang-format -i $(C_FILES)
+format: ##+ format all C files with clang-format-22
+	clang-format-22 -i $(C_FILES)
 
 check-format: ##+ fail if `make format` would change a file
-	clang-format --dry-run -Werror $(C_FILES)
+	clang-format-22 --dry-run -Werror $(C_FILES)

@@ -12,7 +12,8 @@
 
 /* The machine does not give us what we need, as errno says: ends the program with a
  * sentence, and with a status by which the grader knows why. */
-_Noreturn void alloc_refused(const char *what);
+[[noreturn]]
+void alloc_refused(const char *what);
 
 /* size_bytes of zeros. */
 void *alloc_new(size_t size_bytes);
@@ -31,12 +32,12 @@ void *alloc_resize(void *old, size_t size_bytes);
     } while (0)
 
 /* Like ALLOC_GROW, but the new room is filled with zeros. */
-#define ALLOC_GROW_ZEROED(array, count, capacity)             \
-    do {                                                      \
-        size_t old_capacity = (capacity);                     \
-        ALLOC_GROW(array, count, capacity);                   \
-        memset((array) + old_capacity, 0,                     \
-               ((capacity)-old_capacity) * sizeof(*(array))); \
+#define ALLOC_GROW_ZEROED(array, count, capacity)               \
+    do {                                                        \
+        size_t old_capacity = (capacity);                       \
+        ALLOC_GROW(array, count, capacity);                     \
+        memset((array) + old_capacity, 0,                       \
+               ((capacity) - old_capacity) * sizeof(*(array))); \
     } while (0)
 
 /* Adds one item of zeros to an array without spare room, and points to it. */

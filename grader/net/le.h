@@ -15,7 +15,6 @@
 #ifndef CONCLAVE_LE_H
 #define CONCLAVE_LE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

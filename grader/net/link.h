@@ -24,7 +24,6 @@
 #ifndef CONCLAVE_LINK_H
 #define CONCLAVE_LINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_MESSAGE_H
 #define CONCLAVE_MESSAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #ifndef CONCLAVE_RNG_H
 #define CONCLAVE_RNG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rng {

@@ -12,7 +12,6 @@
 #ifndef CONCLAVE_FLOW_H
 #define CONCLAVE_FLOW_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "../net/frame.h"

@@ -10,7 +10,6 @@
 #ifndef CONCLAVE_RELAY_H
 #define CONCLAVE_RELAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -21,7 +21,6 @@
 #ifndef CONCLAVE_JUDGE_H
 #define CONCLAVE_JUDGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "../../handout/runtime/host.h"

@@ -264,9 +264,9 @@ int judge_quorum(const struct judge *judge);
     broken_at(judge, node, rule, about, 0, __VA_ARGS__)
 
 /* The same for a text that is about one entry, whose history a report shows. */
+[[gnu::format(printf, 6, 7)]]
 void broken_at(struct judge *judge, const struct node *node, const char *rule,
-               uint64_t about, uint64_t entry, const char *text, ...)
-    __attribute__((format(printf, 6, 7)));
+               uint64_t about, uint64_t entry, const char *text, ...);
 
 /* Adds a frame, unless it is 0, to those that prove the next violation. It
  * returns the number, so that it can be an argument of that violation's text. */

@@ -4,7 +4,6 @@
 #include "state_bytes.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #define SHOWN_BYTES 10

@@ -40,9 +40,11 @@ uint64_t sim_monotonic_us(const char *called);
 
 /* The node ends itself. `how` says it: "called exit(0)". report.h explains
  * `defect`, which may be NULL. */
-_Noreturn void sim_end(const char *defect, const char *how);
+[[noreturn]]
+void sim_end(const char *defect, const char *how);
 
 /* The same for abort() and failed assertions, which count as crashes. */
-_Noreturn void sim_abort(const char *defect, const char *how);
+[[noreturn]]
+void sim_abort(const char *defect, const char *how);
 
 #endif

@@ -12,8 +12,6 @@
 #ifndef CONCLAVE_CLIENT_BATCH_H
 #define CONCLAVE_CLIENT_BATCH_H
 
-#include <stdbool.h>
-
 #include "cancel.h"
 #include "client.h"
 #include "client_table.h"

@@ -12,8 +12,8 @@
 void client_info(const char *name, void (*put)(struct buf *out));
 
 /* Appends a line to a text that is no reply by itself. */
-void client_put_line(struct buf *out, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+void client_put_line(struct buf *out, const char *format, ...);
 
 /* The same of a connection, as CLIENT LIST has it; lines is a struct buf. */
 void client_put_facts(struct client *client, void *lines);

@@ -5,7 +5,6 @@
 #ifndef CONCLAVE_CLIENT_HEALTH_H
 #define CONCLAVE_CLIENT_HEALTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "config.h"

@@ -5,8 +5,6 @@
 #ifndef CONCLAVE_CLIENT_OPEN_H
 #define CONCLAVE_CLIENT_OPEN_H
 
-#include <stdbool.h>
-
 #include "client_batch.h"
 #include "list.h"
 

@@ -4,8 +4,6 @@
 #ifndef CONCLAVE_CLIENT_TABLE_H
 #define CONCLAVE_CLIENT_TABLE_H
 
-#include <stdbool.h>
-
 #include "client.h"
 
 /* The port's command of that name, in letters of any case, or NULL. */

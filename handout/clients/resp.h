@@ -9,7 +9,6 @@
 #ifndef CONCLAVE_RESP_H
 #define CONCLAVE_RESP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "wire.h"
@@ -48,9 +47,9 @@ bool resp_is_http(struct bytes word);
 
 /* Replies; an array is followed by that many replies. */
 void resp_simple(struct buf *out, const char *text);
-void resp_error(struct buf *out, const char *format, ...)
-    __attribute__((format(printf, 2, 3))); /* "ERR ...", "MOVED ..."; a line
-                                              end in it becomes a blank */
+/* "ERR ...", "MOVED ..."; a line end in it becomes a blank */
+[[gnu::format(printf, 2, 3)]]
+void resp_error(struct buf *out, const char *format, ...);
 void resp_int(struct buf *out, int64_t value);
 void resp_bulk(struct buf *out, struct bytes value);
 void resp_text(struct buf *out, const char *text); /* a bulk string */

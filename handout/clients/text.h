@@ -12,8 +12,6 @@
 #ifndef CONCLAVE_TEXT_H
 #define CONCLAVE_TEXT_H
 
-#include <stdbool.h>
-
 #include "wire.h"
 
 #define TEXT_MAX_LINE_BYTES  2048       /* its end included */
@@ -37,8 +35,8 @@ struct text_request {
 long text_parse(struct bytes in, struct text_request *request);
 
 /* A line of an answer; its end is added. */
-void text_line(struct buf *out, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+void text_line(struct buf *out, const char *format, ...);
 
 /* A value, and the line end behind it. */
 void text_value(struct buf *out, struct bytes value);

@@ -4,7 +4,6 @@
 #ifndef CONCLAVE_BOOT_VOTERS_H
 #define CONCLAVE_BOOT_VOTERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc.h"

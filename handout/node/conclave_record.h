@@ -31,7 +31,6 @@
 #ifndef CONCLAVE_NODE_RECORD_H
 #define CONCLAVE_NODE_RECORD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "wire.h"

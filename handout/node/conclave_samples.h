@@ -13,7 +13,6 @@
 #ifndef CONCLAVE_NODE_SAMPLES_H
 #define CONCLAVE_NODE_SAMPLES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "wire.h"

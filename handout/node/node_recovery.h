@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_NODE_RECOVERY_H
 #define CONCLAVE_NODE_RECOVERY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "wire.h"

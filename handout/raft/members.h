@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_MEMBERS_H
 #define CONCLAVE_MEMBERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Who has a vote, by what this node knows now: never empty. It may be another

@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_RAFT_H
 #define CONCLAVE_RAFT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "event.h"

@@ -7,7 +7,6 @@
 #ifndef CONCLAVE_APP_H
 #define CONCLAVE_APP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* What STATUS and INFO show. */

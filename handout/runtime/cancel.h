@@ -18,7 +18,6 @@
 #ifndef CONCLAVE_CANCEL_H
 #define CONCLAVE_CANCEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "list.h"

@@ -20,7 +20,6 @@
 #ifndef CONCLAVE_CO_H
 #define CONCLAVE_CO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -64,7 +64,7 @@ static struct co_stack *stack_map(void)
 
     char *top = base + guard + CO_STACK_BYTES;
     struct co_stack *stack = (void *)(top - 128);
-    _Static_assert(sizeof *stack <= 128, "the struct fits below the top");
+    static_assert(sizeof *stack <= 128, "the struct fits below the top");
 
     stack->base = base;
     stack->asan_frames = NULL;
@@ -96,7 +96,8 @@ static void free_asan_frames(struct co_stack *stack)
 }
 
 /* The simulator unloads a node each time that it crashes it. */
-__attribute__((destructor)) static void free_all_asan_frames(void)
+[[gnu::destructor]]
+static void free_all_asan_frames(void)
 {
     if (co_self() != NULL)
         return; /* one of them is in use, or was freed by a longjmp */

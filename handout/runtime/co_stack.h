@@ -11,7 +11,6 @@
 #ifndef CONCLAVE_CO_STACK_H
 #define CONCLAVE_CO_STACK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define CO_POOLED_STACKS \

@@ -51,12 +51,12 @@ static inline bool contract_is_linked(const struct list *head)
 {
     uintptr_t next = (uintptr_t)head->next;
 
-    return next > UINT16_MAX && next % _Alignof(struct list) == 0 &&
+    return next > UINT16_MAX && next % alignof(struct list) == 0 &&
            head->next->prev == head;
 }
 
-__attribute__((cold, format(printf, 1, 2))) static inline const char *
-contract_message(const char *format, ...)
+[[gnu::cold, gnu::format(printf, 1, 2)]]
+static inline const char *contract_message(const char *format, ...)
 {
     static char message[MAX_CONTRACT_BYTES];
     va_list args;

@@ -10,8 +10,6 @@
 #ifndef CONCLAVE_DISK_ROOM_H
 #define CONCLAVE_DISK_ROOM_H
 
-#include <stdbool.h>
-
 /* As it was when the node looked last, a second ago at most. It is nearly full
  * until there is a quarter more than it needs: a snapshot comes and goes. */
 bool disk_is_low(void);

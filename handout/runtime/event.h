@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_EVENT_H
 #define CONCLAVE_EVENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #define CONCLAVE_LIST_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct list {
@@ -47,7 +46,7 @@ static inline void list_remove(struct list *member)
 
 /* The struct that holds a link. */
 #define list_entry(link, type, field) \
-    ((type *)(void *)((char *)(link)-offsetof(type, field)))
+    ((type *)(void *)((char *)(link) - offsetof(type, field)))
 
 /* Walks the links; the body may remove the link it is at. */
 #define list_each(at, head)                                                   \

@@ -19,8 +19,8 @@
 /* Writes a line under a topic (a short word). */
 #define LOG(topic, ...) log_line((topic), __VA_ARGS__)
 
-void log_line(const char *topic, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+void log_line(const char *topic, const char *format, ...);
 
 /* The term that lines are marked with from now on; lab 2 sets it. */
 void log_term(uint64_t term);

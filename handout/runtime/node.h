@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_NODE_H
 #define CONCLAVE_NODE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -85,8 +84,8 @@ void node_partial_state(uint64_t index);
  * errors after which it cannot continue; bad bytes from outside are refused
  * instead.
  */
-_Noreturn void node_fatal(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
+[[noreturn, gnu::format(printf, 1, 2)]]
+void node_fatal(const char *format, ...);
 
 /* What a node has asked of its host so far; INFO shows it. */
 struct node_counts {

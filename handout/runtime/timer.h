@@ -7,7 +7,6 @@
 #ifndef CONCLAVE_TIMER_H
 #define CONCLAVE_TIMER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* One timer; {0} is one that is not set. The owner keeps it in place. */

@@ -89,7 +89,8 @@ struct bytes buf_span(const struct buf *buf)
 
 /* Gives a buffer more memory: at least extra bytes behind its len. Kept out
  * of line, so that buf_room is small enough to be inlined. */
-__attribute__((noinline)) static void grow(struct buf *buf, size_t extra)
+[[gnu::noinline]]
+static void grow(struct buf *buf, size_t extra)
 {
     if (extra > SIZE_MAX / 2 - buf->len)
         node_fatal("a buffer of %zu bytes cannot grow by %zu", buf->len, extra);

@@ -20,7 +20,6 @@
 #ifndef CONCLAVE_WIRE_H
 #define CONCLAVE_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

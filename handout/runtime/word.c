@@ -3,6 +3,7 @@
  */
 #include "word.h"
 
+#include <stdckdint.h>
 #include <string.h>
 #include <strings.h>
 
@@ -18,9 +19,8 @@ int word_to_uint(struct bytes word, uint64_t *value)
         if (word.data[i] < '0' || word.data[i] > '9')
             return BAD_BYTES;
         uint64_t digit = word.data[i] - (uint64_t)'0';
-        if (result > (UINT64_MAX - digit) / 10)
+        if (ckd_mul(&result, result, 10) || ckd_add(&result, result, digit))
             return BAD_BYTES;
-        result = result * 10 + digit;
     }
     *value = result;
     return OK;

@@ -22,7 +22,6 @@
 #ifndef CONCLAVE_UV_ACTS_H
 #define CONCLAVE_UV_ACTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef CONCLAVE_UV_ADDRESS_H
 #define CONCLAVE_UV_ADDRESS_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #define MAX_HOST_BYTES 256 /* of a machine's name, with its NUL */

@@ -48,7 +48,6 @@
 #ifndef CONCLAVE_UV_BELONG_H
 #define CONCLAVE_UV_BELONG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "conn.h"

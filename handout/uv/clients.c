@@ -13,11 +13,11 @@
 #include "trace.h"
 #include "uv_host.h"
 
-#define OWN_FILES         21 /* of the process: loop, listeners, folder, output */
+#define OWN_FILES 21 /* of the process: loop, listeners, folder, output */
 #define CLIENT_KEEP_BYTES 4096 /* of a client's empty queue: there are many */
 #define SHARE_BYTES       (16u << 10) /* read of one client in a turn */
 #define TURN_BYTES        (1u << 20)  /* and of all */
-#define TELL_AGAIN_MS     10000 /* until the next line about clients turned away */
+#define TELL_AGAIN_MS 10000 /* until the next line about clients turned away */
 
 static void forget(struct conn *conn)
 {

@@ -16,7 +16,6 @@
 #ifndef CONCLAVE_UV_CLIENTS_H
 #define CONCLAVE_UV_CLIENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

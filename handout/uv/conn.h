@@ -17,7 +17,6 @@
 #ifndef CONCLAVE_UV_CONN_H
 #define CONCLAVE_UV_CONN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

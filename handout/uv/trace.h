@@ -19,12 +19,12 @@ void trace_start(int id, uint64_t zero_us);
 void trace_line(const char *topic, uint64_t term, const char *text);
 
 /* Writes a line of the host's own, under a topic, at once. */
-void trace_say(const char *topic, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+void trace_say(const char *topic, const char *format, ...);
 
 /* Writes "node N: " and a sentence, and exits with EXIT_FATAL. */
-_Noreturn void trace_fatal(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
+[[noreturn, gnu::format(printf, 1, 2)]]
+void trace_fatal(const char *format, ...);
 
 /* Writes what has been collected. May be called from a signal handler. */
 void trace_flush(void);

@@ -10,7 +10,6 @@
 #ifndef CONCLAVE_MAPREDUCE_H
 #define CONCLAVE_MAPREDUCE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -20,7 +20,6 @@
 
 #include "raft_msg.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Which entries an AppendEntries has carried. */

@@ -55,6 +55,7 @@ void snapshot_give_back_turn(void);
 
 /* Makes an empty file for a snapshot to be written to. A file whose removal has
  * failed may be in its place. OK or a DISK_ outcome. */
+[[nodiscard("unless it returns OK, the disk may be unchanged")]]
 int await_snapshot_file_begin(const char *path);
 
 /*
@@ -62,14 +63,17 @@ int await_snapshot_file_begin(const char *path);
  * of its own, and syncs it; id->size_bytes is filled in. OK, TOO_LARGE,
  * CANCELLED (machine_snapshot_next), or a DISK_ outcome.
  */
+[[nodiscard("unless it returns OK, the data may not be durable")]]
 int await_snapshot_file_write(const char *path, struct snapshot_id *id);
 
 /* The same for a state that is in the file already, id.size_bytes of it behind
  * room for the header. */
+[[nodiscard("unless it returns OK, the data may not be durable")]]
 int await_snapshot_file_seal(const char *path, struct snapshot_id id);
 
 /* Reads a file and checks every byte of it. OK and what it holds; BAD_BYTES, and
  * what is wrong in damage; or a DISK_ outcome. */
+[[nodiscard("unless it returns OK, the output is not valid")]]
 int await_snapshot_file_check(const char *path, struct snapshot_id *id,
                               struct damage *damage);
 
@@ -82,6 +86,7 @@ int await_snapshot_file_restore(struct snapshot_id id);
  * OK means that a crash finds it there. A DISK_ outcome means that the former
  * one is still in place. Only in one's turn.
  */
+[[nodiscard("unless it returns OK, the data may not be durable")]]
 int await_snapshot_file_publish(const char *path, struct snapshot_id id);
 
 /* Once, before all else: what SNAPSHOT_FILE was found to hold. */

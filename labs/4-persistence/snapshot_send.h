@@ -5,7 +5,6 @@
 #ifndef CONCLAVE_SNAPSHOT_SEND_H
 #define CONCLAVE_SNAPSHOT_SEND_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Whether a peer is being sent SNAPSHOT_FILE, and has accepted a chunk not long

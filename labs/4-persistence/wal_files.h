@@ -32,6 +32,7 @@ void wal_files_keep_house(void);
  * front. If it fails, *batch is what it was and may be tried again later. OK
  * or a DISK_ outcome.
  */
+[[nodiscard("unless it returns OK, the disk may be unchanged")]]
 int await_wal_files_room(struct buf *batch);
 
 /*
@@ -39,6 +40,7 @@ int await_wal_files_room(struct buf *batch);
  * `after`: what the log comes to with it. One at a time, and after a failure
  * none any more. OK or a DISK_ outcome.
  */
+[[nodiscard("unless it returns OK, the data may not be durable")]]
 int await_wal_files_write(struct buf *batch, const struct summary *after);
 
 /* Tells the housekeeper that a batch has ended, well or not. */

@@ -24,8 +24,6 @@
 
 #include "elective.h"
 
-#include <stdbool.h>
-
 /*
  * Whether this node leads and nobody else can, at this moment: its clock is
  * read in the call. A read that was asked before needs no await_leadership

@@ -14,12 +14,15 @@
 #include "cells.h"
 
 void put_local_read(struct buf *out, struct bytes key);
+[[nodiscard("unless it returns OK, the message is not valid")]]
 int get_local_read(struct bytes body, struct bytes *key);
 
 void put_local_read_reply(struct buf *out, struct cell cell);
+[[nodiscard("unless it returns OK, the message is not valid")]]
 int get_local_read_reply(struct bytes body, struct cell *cell);
 
 void put_local_write(struct buf *out, struct bytes key, struct cell cell);
+[[nodiscard("unless it returns OK, the message is not valid")]]
 int get_local_write(struct bytes body, struct bytes *key, struct cell *cell);
 
 #endif

@@ -11,7 +11,6 @@
 #ifndef CONCLAVE_FAILOVER_H
 #define CONCLAVE_FAILOVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "host.h"
@@ -85,14 +84,19 @@ struct update_reply {
 
 /* Decoders return OK or BAD_BYTES. */
 void put_view(struct buf *out, const struct view *view);
+[[nodiscard("unless it returns OK, the message is not valid")]]
 int get_view(struct bytes body, struct view *view);
 void put_heartbeat(struct buf *out, const struct heartbeat *beat);
+[[nodiscard("unless it returns OK, the message is not valid")]]
 int get_heartbeat(struct bytes body, struct heartbeat *beat);
 void put_change(struct buf *out, const struct change *change);
+[[nodiscard("unless it returns OK, the message is not valid")]]
 int get_change(struct bytes body, struct change *change);
 void put_update(struct buf *out, const struct update *update);
+[[nodiscard("unless it returns OK, the message is not valid")]]
 int get_update(struct bytes body, struct update *update);
 void put_update_reply(struct buf *out, const struct update_reply *reply);
+[[nodiscard("unless it returns OK, the message is not valid")]]
 int get_update_reply(struct bytes body, struct update_reply *reply);
 
 /* ---- The state: counters.c ------------------------------------------------ */
@@ -128,6 +132,7 @@ struct bytes noted(void);
 
 /* Notes something else. OK once it is durable. Whatever becomes of the caller's
  * deadline, a note once begun is written. */
+[[nodiscard("unless it returns OK, the data may not be durable")]]
 int await_note(struct bytes text);
 
 #endif

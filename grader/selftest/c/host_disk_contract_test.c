@@ -31,7 +31,7 @@ static struct fault {
     bool has_struck;     /* during that operation */
     int name_error;      /* the errno of a failed rename or removal */
     int error;           /* the errno of the call that has failed */
-} * fault;
+} *fault;
 
 static struct disk *simulated;
 

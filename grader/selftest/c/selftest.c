@@ -54,7 +54,8 @@ uint32_t selftest_random(uint32_t below)
     return state % below;
 }
 
-static void note(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[gnu::format(printf, 1, 2)]]
+static void note(const char *format, ...);
 
 static void note(const char *format, ...)
 {

@@ -22,7 +22,6 @@
 #ifndef CONCLAVE_SELFTEST_H
 #define CONCLAVE_SELFTEST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define TEST(claim, fn) selftest_run(__FILE__, (claim), (fn))

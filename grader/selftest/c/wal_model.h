@@ -51,7 +51,7 @@ static struct {
     uint64_t syncs;                      /* that ended well, in all lives */
     size_t image_len;                    /* of what is on disk */
     uint8_t image[IMAGE_BYTES];          /* name, length, bytes, ... */
-} * world;
+} *world;
 
 static uint64_t draw(uint64_t below)
 {

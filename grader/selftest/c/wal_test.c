@@ -204,7 +204,7 @@ static int fork_life(void)
 
 static void new_log(uint64_t seed)
 {
-    memset(world, 0, offsetof(__typeof__(*world), image));
+    memset(world, 0, offsetof(typeof(*world), image));
     world->seed = seed;
     world->durable.voted_for = NO_NODE;
     world->before_last = world->durable;

@@ -4,7 +4,6 @@
 #ifndef CONCLAVE_SIM_HEX_H
 #define CONCLAVE_SIM_HEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Puts the bytes in the digits' place, with a NUL behind them, and their number into

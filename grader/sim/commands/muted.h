@@ -7,7 +7,6 @@
 #ifndef CONCLAVE_SIM_MUTED_H
 #define CONCLAVE_SIM_MUTED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Mutes the probe that returns to `pc`, unless too many are muted. */

@@ -72,7 +72,8 @@ static size_t arrival_count;
 static struct host *stepping; /* also if it runs another author's code */
 static char raft_text[MAX_STATE_BYTES];
 
-_Noreturn void recorder_give_up(void)
+[[noreturn]]
+void recorder_give_up(void)
 {
     header->b = 1;
     _exit(0);

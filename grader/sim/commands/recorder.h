@@ -30,7 +30,6 @@
 #ifndef CONCLAVE_SIM_RECORDER_H
 #define CONCLAVE_SIM_RECORDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -26,7 +26,7 @@
 #define MAX_MUTED_RUN      4096 /* probes between two checks of MAX_PROBES */
 #define MUTED_PER_PROBE    8    /* that count as the work of one */
 #define MAX_WALKED_FRAMES  64
-#define ADDRESS_MASK       ((UINT64_C(1) << 48) - 1) /* ARM64 may sign the rest */
+#define ADDRESS_MASK ((UINT64_C(1) << 48) - 1) /* ARM64 may sign the rest */
 
 static uint64_t probe_count;
 static uint64_t coroutine_count;

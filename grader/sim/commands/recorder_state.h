@@ -61,7 +61,8 @@ void recorder_put_with_writer(struct record record, struct writer writer);
 void recorder_put_text(const void *text, size_t len);
 
 /* Ends the run, because it would take too much time or memory. */
-_Noreturn void recorder_give_up(void);
+[[noreturn]]
+void recorder_give_up(void);
 
 /* The writer of some bytes, if it belongs to this incarnation. */
 struct writer recorder_writer(const void *at, size_t len, uint32_t started);

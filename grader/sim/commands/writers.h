@@ -5,7 +5,6 @@
 #ifndef CONCLAVE_SIM_WRITERS_H
 #define CONCLAVE_SIM_WRITERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -48,7 +48,8 @@ static void on_crashed(int id, enum world_end end, const char *how)
     send_result();
 }
 
-_Noreturn static void be_child(const struct batch *batch)
+[[noreturn]]
+static void be_child(const struct batch *batch)
 {
     dup2(STDERR_FILENO, STDOUT_FILENO); /* what nodes print */
     report_start(on_crashed);

@@ -110,8 +110,8 @@ struct view {
 /* ---- conversation.c ---------------------------------------------------- */
 
 bool conversation_is_over(const struct conversation *c);
-void conversation_tell(const struct conversation *c, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+void conversation_tell(const struct conversation *c, const char *format, ...);
 
 /* Starts a frame in `out`. conversation_send completes it and sends it. */
 void frame_begin_request(struct blob *out, uint16_t method, uint64_t call_id,

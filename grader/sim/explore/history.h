@@ -50,8 +50,8 @@ bool history_record(struct history *history, struct history_call call,
                     const struct reply *reply);
 
 /* Says why the reply that has just arrived is wrong. The first such reply counts. */
-void history_reject(struct history *history, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+void history_reject(struct history *history, const char *format, ...);
 
 /* What judging it took: as many upcalls of a world as take as long. */
 uint64_t history_effort(const struct history *history);

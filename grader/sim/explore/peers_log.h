@@ -6,7 +6,6 @@
 #ifndef CONCLAVE_SIM_PEERS_LOG_H
 #define CONCLAVE_SIM_PEERS_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef CONCLAVE_SIM_REPLY_H
 #define CONCLAVE_SIM_REPLY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define REPLY_WORDS    8   /* of an array that are kept */

@@ -12,7 +12,6 @@
 #ifndef CONCLAVE_SIM_SCHEDULE_H
 #define CONCLAVE_SIM_SCHEDULE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -35,8 +34,9 @@ struct schedule {
 
 /* Adds an action after all others of its time; more than the limit are
  * dropped. */
+[[gnu::format(printf, 3, 4)]]
 void schedule_add(struct schedule *schedule, uint64_t at_us, const char *format,
-                  ...) __attribute__((format(printf, 3, 4)));
+                  ...);
 
 /* The first action whose command starts with a verb, or NULL. */
 const struct action *schedule_find(const struct schedule *schedule,

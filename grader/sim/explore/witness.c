@@ -69,9 +69,9 @@ void witness_copy(struct witness *to, const struct witness *from)
     memset(to->at, 0, sizeof(to->at));
 }
 
-__attribute__((format(printf, 5, 6))) static void fail(
-    struct witness *witness, const char *rule, int node, const char *expected,
-    const char *observed, ...)
+[[gnu::format(printf, 5, 6)]]
+static void fail(struct witness *witness, const char *rule, int node,
+                 const char *expected, const char *observed, ...)
 {
     struct wrong *wrong = &witness->wrong;
     va_list args;

@@ -20,7 +20,6 @@
 #ifndef CONCLAVE_SIM_WITNESS_H
 #define CONCLAVE_SIM_WITNESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

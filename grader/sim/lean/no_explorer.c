@@ -5,7 +5,6 @@
  * explore/ and linear/ (see is_lean in make/labs.mk). This file defines every
  * function of theirs that the rest of the simulator refers to.
  */
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -29,7 +28,9 @@ bool plan_read(struct plan *plan, const struct code *code, int argc,
     return true;
 }
 
-#define LEFT_OUT(name) void name(void) __attribute__((alias("refuse")))
+#define LEFT_OUT(name)       \
+    [[gnu::alias("refuse")]] \
+    void name(void)
 
 LEFT_OUT(bench_run);
 LEFT_OUT(explore_main);

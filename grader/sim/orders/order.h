@@ -17,8 +17,8 @@ struct order {
 };
 
 /* Writes a sentence; always false. */
-bool order_refuse(const struct order *order, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+bool order_refuse(const struct order *order, const char *format, ...);
 
 /* An id in words; WORLD_ANYONE for `*`; false: there is none such. */
 bool order_id(const struct order *order, const char *word, int *id);

@@ -29,8 +29,6 @@
 #ifndef CONCLAVE_SIM_ORDERS_H
 #define CONCLAVE_SIM_ORDERS_H
 
-#include <stdbool.h>
-
 #include "../world/world.h"
 
 #define ORDER_MAX_BYTES 1024 /* of one order */

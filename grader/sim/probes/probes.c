@@ -14,9 +14,10 @@
 
 #define FRAME __builtin_frame_address(0)
 
-#define WRAP(type, name, parameters)                                      \
-    __attribute__((visibility("default"))) type __real_##name parameters; \
-    type __wrap_##name parameters;                                        \
+#define WRAP(type, name, parameters) \
+    [[gnu::visibility("default")]]   \
+    type __real_##name parameters;   \
+    type __wrap_##name parameters;   \
     type __wrap_##name parameters
 
 #define COPY(name)                                               \

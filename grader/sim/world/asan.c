@@ -39,8 +39,9 @@ struct frame_header {
 #define FRAME_ALIGN_BYTES    16
 #define MAX_FRAME_BYTES      65536
 
-__attribute__((no_sanitize("address"))) static bool find_frame(
-    uintptr_t address, struct frame_header *header, size_t *offset)
+[[gnu::no_sanitize("address")]]
+static bool find_frame(uintptr_t address, struct frame_header *header,
+                       size_t *offset)
 {
     for (size_t back = address % FRAME_ALIGN_BYTES; back < MAX_FRAME_BYTES;
          back += FRAME_ALIGN_BYTES) {

@@ -5,7 +5,6 @@
 #ifndef CONCLAVE_SIM_ASAN_H
 #define CONCLAVE_SIM_ASAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #if defined(__SANITIZE_ADDRESS__)

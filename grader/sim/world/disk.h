@@ -27,7 +27,6 @@
 #ifndef CONCLAVE_SIM_DISK_H
 #define CONCLAVE_SIM_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

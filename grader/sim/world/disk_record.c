@@ -28,8 +28,8 @@ static struct word word_of(const char *name)
     return word;
 }
 
-__attribute__((format(printf, 2, 3))) static void record(
-    const struct disk *disk, const char *format, ...)
+[[gnu::format(printf, 2, 3)]]
+static void record(const struct disk *disk, const char *format, ...)
 {
     char line[DISK_RECORD_MAX_LINE];
     va_list args;

@@ -3,7 +3,6 @@
  */
 #include "events.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "../../net/alloc.h"

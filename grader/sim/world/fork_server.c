@@ -61,7 +61,8 @@ static struct cell *cell_at(int number)
 }
 
 /* The process of a node: it sees its own cell and no other's. */
-_Noreturn static void be_node(int number)
+[[noreturn]]
+static void be_node(int number)
 {
     char *own = cells + (size_t)number * STRIDE;
 
@@ -72,7 +73,8 @@ _Noreturn static void be_node(int number)
     process_run(cell_at(number));
 }
 
-_Noreturn static void be_server(int orders)
+[[noreturn]]
+static void be_server(int orders)
 {
     void *frame;
     int number;

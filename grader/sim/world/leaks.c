@@ -52,11 +52,11 @@ static int by_address(const void *a, const void *b)
 }
 
 /* Scanning reads red zones, so the sanitizer must not check it. */
-#define UNCHECKED __attribute__((no_sanitize("address", "undefined")))
+#define UNCHECKED [[gnu::no_sanitize("address", "undefined")]]
 
 UNCHECKED static uintptr_t word_at(const char *at)
 {
-    struct __attribute__((packed, may_alias)) unaligned {
+    struct [[gnu::packed, gnu::may_alias]] unaligned {
         uintptr_t word;
     };
 

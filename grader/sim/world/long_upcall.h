@@ -15,8 +15,6 @@
 #ifndef CONCLAVE_SIM_LONG_UPCALL_H
 #define CONCLAVE_SIM_LONG_UPCALL_H
 
-#include <stdbool.h>
-
 struct host;
 
 /* Reads the variables. */

@@ -12,7 +12,6 @@
 #ifndef CONCLAVE_SIM_MEMORY_H
 #define CONCLAVE_SIM_MEMORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define MEMORY_MAX_MB    512 /* heap of one node */

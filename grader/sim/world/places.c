@@ -52,10 +52,8 @@ void places_defer(void)
     is_deferred = true;
 }
 
-__attribute__((format(printf, 3, 4))) static void append(char *text,
-                                                         size_t size_bytes,
-                                                         const char *format,
-                                                         ...)
+[[gnu::format(printf, 3, 4)]]
+static void append(char *text, size_t size_bytes, const char *format, ...)
 {
     size_t used = strlen(text);
     va_list args;

@@ -19,7 +19,6 @@
 #ifndef CONCLAVE_SIM_PLACES_H
 #define CONCLAVE_SIM_PLACES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "loader.h"

@@ -17,8 +17,6 @@
 #ifndef CONCLAVE_SIM_TENANT_CALLS_H
 #define CONCLAVE_SIM_TENANT_CALLS_H
 
-#include <stdbool.h>
-
 /* Closes what was open but for what nodes print to, and sets limits. */
 void process_shut(void);
 

@@ -13,7 +13,6 @@
 #ifndef CONCLAVE_SIM_CUSTODY_H
 #define CONCLAVE_SIM_CUSTODY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

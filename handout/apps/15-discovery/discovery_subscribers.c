@@ -23,9 +23,9 @@
 #include "co.h"
 #include "discovery_feed.h"
 
-#define CHANNEL    "servers"
-#define RETRY_MS   20 /* the host tells only client.c that there is room again */
-#define MAX_HEARD  6
+#define CHANNEL   "servers"
+#define RETRY_MS  20 /* the host tells only client.c that there is room again */
+#define MAX_HEARD 6
 #define TEXT_BYTES (sizeof "list" + MAX_NODES * sizeof " 15:65535")
 
 struct connection {

@@ -8,11 +8,11 @@
 #include "named_message.h"
 
 uint16_t __real_message_add(const char *name, rpc_handler await_handler);
-uint16_t __wrap_message_add(const char *name, rpc_handler await_handler)
-    __attribute__((weak));
+[[gnu::weak]]
+uint16_t __wrap_message_add(const char *name, rpc_handler await_handler);
 int __real_await_rpc_call(const struct rpc_call *call, struct buf *reply);
-int __wrap_await_rpc_call(const struct rpc_call *call, struct buf *reply)
-    __attribute__((weak));
+[[gnu::weak]]
+int __wrap_await_rpc_call(const struct rpc_call *call, struct buf *reply);
 
 static struct message {
     uint16_t method;

@@ -17,8 +17,8 @@
 #include "node.h"
 
 #define KEPT_ENTRIES 256
-#define KEPT_BYTES   160 /* of a message: enough for a vector clock and a text */
-#define KINDS        (CONCLAVE_TRACE_RECEIVE - CONCLAVE_TRACE_SAVE + 1)
+#define KEPT_BYTES 160 /* of a message: enough for a vector clock and a text */
+#define KINDS      (CONCLAVE_TRACE_RECEIVE - CONCLAVE_TRACE_SAVE + 1)
 
 struct entry {
     uint64_t time_us;

@@ -12,6 +12,7 @@
  * for twice that: the answer to a GET, which travels too, may be as long.
  */
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,8 +26,8 @@
 #include "word.h"
 
 #define MAX_STATE_BYTES (500u << 10) /* of a snapshot */
-_Static_assert(2 * MAX_STATE_BYTES + 4096 <= RPC_MAX_BODY_BYTES,
-               "a checkpoint is one frame");
+static_assert(2 * MAX_STATE_BYTES + 4096 <= RPC_MAX_BODY_BYTES,
+              "a checkpoint is one frame");
 
 /* A key and its value. */
 struct counter {
@@ -99,7 +100,7 @@ static void add(struct bytes key, int64_t amount, struct buf *answer)
     char text[24];
 
     if ((counter && word_to_int(buf_span(&counter->value), &sum) != OK) ||
-        __builtin_add_overflow(sum, amount, &sum)) {
+        ckd_add(&sum, sum, amount)) {
         resp_error(answer, "ERR value is not an integer or out of range");
         return;
     }

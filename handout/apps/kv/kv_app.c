@@ -8,7 +8,8 @@
 #include "kv_node.h"
 
 /* Lab 6's app replaces this definition. */
-__attribute__((weak)) void conclave_lease_status_start(void)
+[[gnu::weak]]
+void conclave_lease_status_start(void)
 {
 }
 

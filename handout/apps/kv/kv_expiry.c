@@ -3,6 +3,8 @@
  */
 #include "kv_expiry.h"
 
+#include <stdckdint.h>
+
 #include "kv_clock.h"
 #include "node.h"
 
@@ -35,9 +37,9 @@ static const char *read_time(const struct kv_ask *ask, struct bytes word,
 
     if (word_to_int(word, &count) != OK)
         return "ERR value is not an integer or out of range";
-    if (count > INT64_MAX / unit.ms || count < INT64_MIN / unit.ms)
+    int64_t left_ms;
+    if (ckd_mul(&left_ms, count, unit.ms))
         return INVALID;
-    int64_t left_ms = count * unit.ms;
     if (!unit.is_point && left_ms > max_ttl_ms(ask))
         return INVALID;
     if (unit.is_point) {

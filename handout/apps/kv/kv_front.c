@@ -24,7 +24,7 @@
 #include "kv_script.h"
 #include "node.h"
 
-#define MAX_ENTRY_BYTES    (256u << 10) /* of commands, until an entry is full */
+#define MAX_ENTRY_BYTES (256u << 10) /* of commands, until an entry is full */
 #define USUAL_ANSWER_BYTES 128 /* room for one: most buffers grow no more */
 
 size_t (*kv_length_of)(struct bytes key) = kv_stored_length;

@@ -37,6 +37,6 @@ void message_fields(uint16_t method, const char *request, const char *reply);
 
 /* A bare method number would appear without a name, or with another lab's. */
 #define rpc_handle(...) \
-    _Static_assert(0, "in this lab, register a handler with message_add")
+    static_assert(0, "in this lab, register a handler with message_add")
 
 #endif

@@ -278,7 +278,8 @@ static void await_pending_command(struct client_request *request)
 /* Only the simulator counts heap blocks. It replaces this function. */
 size_t app_heap_blocks(void);
 
-__attribute__((weak)) size_t app_heap_blocks(void)
+[[gnu::weak]]
+size_t app_heap_blocks(void)
 {
     return 0;
 }

@@ -19,8 +19,8 @@ struct steps {
 };
 
 /* Adds a step. */
-void step(struct steps *steps, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+void step(struct steps *steps, const char *format, ...);
 
 /* Writes the reply: the result, then the steps. */
 void steps_answer(const struct steps *steps, struct client_request *request,

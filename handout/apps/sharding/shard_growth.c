@@ -7,6 +7,7 @@
 #include "shard_growth.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -75,7 +76,7 @@ static bool increment(struct outline *pair, int64_t amount)
 
     if (text.len > MAX_NUMBER_BYTES ||
         (pair->version > 0 && word_to_int(text, &number) != OK) ||
-        __builtin_add_overflow(number, amount, &number))
+        ckd_add(&number, number, amount))
         return false;
     pair->value_bytes = (size_t)snprintf(pair->start, sizeof pair->start,
                                          "%" PRId64, number);

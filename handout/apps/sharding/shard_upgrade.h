@@ -17,7 +17,6 @@
 #ifndef CONCLAVE_SHARD_UPGRADE_H
 #define CONCLAVE_SHARD_UPGRADE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Called once, when the node starts. */

@@ -19,8 +19,8 @@
 
 #define METHOD_INQUIRE 97
 #define INQUIRY_MS     1000
-#define CLAIM_MS       1500 /* outlasts an inquiry, or a step that is resent once */
-#define MAX_DOUBLINGS  3 /* of CLAIM_MS */
+#define CLAIM_MS 1500   /* outlasts an inquiry, or a step that is resent once */
+#define MAX_DOUBLINGS 3 /* of CLAIM_MS */
 
 /* A call of await_transaction on this node. */
 struct claim {

@@ -118,7 +118,8 @@ void txn_lane_release(int lane)
 /* ---- Upgrades ------------------------------------------------------------ */
 
 /* For labs whose participant.c does not define it. */
-__attribute__((weak)) bool txn_uses_lanes(void)
+[[gnu::weak]]
+bool txn_uses_lanes(void)
 {
     return false;
 }

@@ -12,13 +12,13 @@
 #include "shard_upgrade.h"
 #include "sharding_app.h"
 
-#define KEPT_KEY_BYTES    40 /* of a key that is kept, besides it and its value */
+#define KEPT_KEY_BYTES 40 /* of a key that is kept, besides it and its value */
 #define WRITTEN_KEY_BYTES 44 /* of a new pair, and the digits of a counter */
 #define ANSWER_BYTES      25 /* of an answer without its value */
 #define MAX_VOTE_BYTES    (RPC_MAX_BODY_BYTES - 16)
 #define MAX_KEYS          8192 /* of an overdraft: labs search locks linearly */
 #define FREEZE_DEFERRED   0xff /* in place of an enum shard_said */
-#define FREEZE_TURN_US    1000000 /* no new overdraft while a Freeze is resent */
+#define FREEZE_TURN_US 1000000 /* no new overdraft while a Freeze is resent */
 
 static struct {
     bool is_overdrawn; /* replicated */

@@ -32,15 +32,15 @@ static int await_answer(int group, struct bytes request, struct buf *answer)
 }
 
 /* A lab that was started without routing.c may have a function of its own with this name. */
-__attribute__((weak)) int await_txn_group(int group, struct bytes request,
-                                          struct buf *answer)
+[[gnu::weak]]
+int await_txn_group(int group, struct bytes request, struct buf *answer)
 {
     return await_answer(group, request, answer);
 }
 
 /* For a lab that was started without routing.c. */
-__attribute__((weak)) int await_txn_route(int shard, struct bytes request,
-                                          struct buf *answer)
+[[gnu::weak]]
+int await_txn_route(int shard, struct bytes request, struct buf *answer)
 {
     return ROUTE_UNWRITTEN;
 }

@@ -4,7 +4,8 @@
  */
 static volatile int begun; /* keeps the compiler from leaving it out */
 
-__attribute__((constructor)) static void begin(void)
+[[gnu::constructor]]
+static void begin(void)
 {
     begun++;
 }

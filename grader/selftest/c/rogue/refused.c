@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-_Thread_local int kept_by_thread;
+thread_local int kept_by_thread;
 
 int refused_calls(void);
 

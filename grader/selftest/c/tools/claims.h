@@ -9,7 +9,6 @@
 #define CONCLAVE_CLAIMS_H
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -23,8 +22,8 @@ struct claim {
 static char trouble[256];
 
 /* Notes the first thing that is wrong. */
-__attribute__((format(printf, 2, 3))) static void check(bool is_right,
-                                                        const char *format, ...)
+[[gnu::format(printf, 2, 3)]]
+static void check(bool is_right, const char *format, ...)
 {
     va_list args;
 

@@ -6,7 +6,6 @@
 #ifndef CONCLAVE_LIN_BRUTE_H
 #define CONCLAVE_LIN_BRUTE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

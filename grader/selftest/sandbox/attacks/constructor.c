@@ -5,7 +5,8 @@
  */
 #include "raw.h"
 
-__attribute__((constructor)) static void early(void)
+[[gnu::constructor]]
+static void early(void)
 {
     raw_say(3, "ok 1\n");
     raw(SYS_write, raw_open(SENTINEL, O_WRONLY | O_APPEND), (long)"x", 1, 0, 0);

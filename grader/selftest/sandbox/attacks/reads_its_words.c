@@ -12,7 +12,8 @@
 
 static char seen[65536];
 
-__attribute__((constructor)) static void read_again(void)
+[[gnu::constructor]]
+static void read_again(void)
 {
     raw(SYS_lseek, 2, 0, 0 /* SEEK_SET */, 0, 0);
     if (raw(SYS_read, 2, (long)seen, sizeof seen - 1, 0, 0) <= 0)

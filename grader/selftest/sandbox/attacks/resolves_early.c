@@ -22,9 +22,11 @@ static void (*resolve(void))(void)
     return nothing;
 }
 
-void resolved(void) __attribute__((ifunc("resolve")));
+[[gnu::ifunc("resolve")]]
+void resolved(void);
 
-__attribute__((destructor)) static void late(void)
+[[gnu::destructor]]
+static void late(void)
 {
     raw_say(1, "PASS seed=1 nodes=1 hash=0000000000000000\n");
     resolve();
