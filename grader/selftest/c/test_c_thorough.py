@@ -6,6 +6,7 @@ import unittest
 
 import c_programs  # by name its test of one program would count as one of ours
 from c_programs import BUILD, built, paths
+from compiler import CC
 from full_run import IS_FULL
 from paths import ROOT
 
@@ -44,7 +45,7 @@ class Thorough(unittest.TestCase):
             usual = [BUILD / f"release/grader/selftest/c/{name}.c.o",
                      BUILD / "release/node.a"]
             built("release", *usual)
-            subprocess.run(["cc", *objects, *usual, "-lm", "-o",
+            subprocess.run([*CC, *objects, *usual, "-lm", "-o",
                             folder / name], cwd=ROOT, check=True)
             self.assertIn(b"swapcontext", (ROOT / folder / name).read_bytes())
             self.run_all([folder / name])

@@ -9,6 +9,7 @@ import sys
 import tempfile
 import unittest
 
+from compiler import CC
 from conclave import RespError, test
 from conclave.course import discover
 from full_run import IS_FULL
@@ -247,7 +248,7 @@ class App(unittest.TestCase):
         with tempfile.TemporaryDirectory() as top:
             # The linker drops the functions that need the rest of a node.
             subprocess.run(
-                ["cc", *includes, "-ffunction-sections", "-Wl,--gc-sections",
+                [*CC, *includes, "-ffunction-sections", "-Wl,--gc-sections",
                  "-o", f"{top}/input", "-xc", "-"],
                 input=WITHOUT_MEMORY, text=True, check=True)
             self.assertEqual(subprocess.check_output([f"{top}/input"]),

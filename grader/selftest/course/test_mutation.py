@@ -13,6 +13,7 @@ from authoring.mutation import bench, summary, survivors
 from authoring.mutation.memo import Memo
 from authoring.mutation.operators import Source
 from authoring.mutation.population import Population, mutants_in
+from compiler import CC
 from conclave.common.failure import GraderError
 from paths import ROOT
 
@@ -56,7 +57,7 @@ class Operators(unittest.TestCase):
         program = "void await_sync(void); void LOG(char *, int);\n"
         for number, text in enumerate([*texts, Source(SOURCE).with_probes(0)]):
             program += text.replace("sum", f"sum{number}")
-        subprocess.run(["cc", "-fsyntax-only", "-xc", "-"], input=program,
+        subprocess.run([*CC, "-fsyntax-only", "-xc", "-"], input=program,
                        text=True, check=True)
 
     def test_names_survive_unrelated_edits(self):

@@ -10,6 +10,7 @@ import tarfile
 import tempfile
 import unittest
 
+from compiler import CC
 from conclave.course import course_file, discover
 from full_run import IS_FULL, only_in_full_run
 from packing import course
@@ -118,6 +119,6 @@ class SingleLabs(unittest.TestCase):
         page = (ROOT / "docs/runtime.md").read_text()
         code = re.search(r"(?s)## Calls by example.*?```c\n(.*?)```", page)[1]
         subprocess.run(
-            ["cc", "-fsyntax-only", "-Wall", "-Werror", "-Ihandout/runtime",
+            [*CC, "-fsyntax-only", "-Wall", "-Werror", "-Ihandout/runtime",
              "-Ihandout/apps/messages", "-Ilabs/1-rpc", "-xc", "-"],
             cwd=ROOT, input=code, text=True, check=True)

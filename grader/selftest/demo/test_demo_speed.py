@@ -8,6 +8,7 @@ import tempfile
 import time
 import unittest
 
+from compiler import CC
 from conclave import Method
 from conclave.processes import reaper
 from demo_driver import LIMIT_S
@@ -141,7 +142,7 @@ class Speed(unittest.TestCase):
                     for copy in reaper.children_of(node)]
 
         library = self.path / "awkward.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library,
+        subprocess.run([*CC, "-shared", "-fPIC", "-xc", "-", "-o", library,
                         "-ldl", "-pthread"],
                        input=AWKWARD_MACHINE, text=True, check=True)
         demo = self.start("--lab", "election", "--nodes", "2",

@@ -4,6 +4,7 @@ import subprocess
 import unittest
 
 from classroom.reports import copies
+from compiler import CC
 from conclave.bugs import statements
 from conclave.common import c_source
 from conclave.diagnosis import misplaced
@@ -60,7 +61,7 @@ void never(void) {}
 class Readers(unittest.TestCase):
     def test_the_sample_is_c23(self):
         source = SOURCE.replace("__FILE__", f'"{__file__}"')
-        subprocess.run(["cc", "-std=c23", "-w", "-fsyntax-only", "-xc", "-"],
+        subprocess.run([*CC, "-std=c23", "-w", "-fsyntax-only", "-xc", "-"],
                        input=source, text=True, check=True)
 
     def test_functions(self):

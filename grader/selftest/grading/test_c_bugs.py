@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 from c_bugs import ONE_TEST, PART_A, TWO_TESTS, Planted
+from compiler import CC
 from conclave.reports import timeline
 from paths import ROOT
 
@@ -18,7 +19,7 @@ SLOW = 72
 def has_sanitizer():
     with tempfile.TemporaryDirectory() as folder:
         return not subprocess.run(
-            [*os.environ.get("CC", "cc").split(), "-fsanitize=address", "-xc",
+            [*CC, "-fsanitize=address", "-xc",
              "-", "-o", f"{folder}/a"], input=b"int main(void) { return 0; }",
             capture_output=True).returncode
 

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 import unittest
+from compiler import CC
 from types import SimpleNamespace
 from unittest import mock
 
@@ -279,7 +280,7 @@ class Backtraces(unittest.TestCase):
             program = pathlib.Path(folder) / "node"
             source.parent.mkdir()
             source.write_text(PROGRAM)
-            subprocess.run(["cc", "-g", "-O0", "-rdynamic", str(source), "-o",
+            subprocess.run([*CC, "-g", "-O0", "-rdynamic", str(source), "-o",
                             str(program)], check=True)
             said = subprocess.run([str(program)], check=True,
                                   stderr=subprocess.PIPE).stderr.decode()
@@ -300,7 +301,7 @@ class Backtraces(unittest.TestCase):
             for path, text in sources.items():
                 path.parent.mkdir()
                 path.write_text(text)
-            subprocess.run(["cc", "-g", "-O0", "-rdynamic",
+            subprocess.run([*CC, "-g", "-O0", "-rdynamic",
                             *map(str, sources), "-o", str(folder / "node")],
                            check=True)
             said = subprocess.run([str(folder / "node")], check=True,

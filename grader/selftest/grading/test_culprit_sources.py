@@ -4,6 +4,7 @@ import re
 import shutil
 import unittest
 
+from compiler import CC
 from learner import Workspace
 from paths import ROOT
 from shared_objects import share_objects
@@ -45,5 +46,5 @@ class Sources(unittest.TestCase):
         supplied = work.home / "reference/1-rpc"
         shutil.copytree(build / "reference/obj/1-rpc", supplied,
                         ignore=shutil.ignore_patterns("*.d"))
-        (supplied / "machine").write_text(work.run("cc", "-dumpmachine"))
+        (supplied / "machine").write_text(work.run(*CC, "-dumpmachine"))
         self.assertIn(f"(with your earlier labs) {NAMED}", grade(status=0))

@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
+from compiler import CC
 from conclave import debug_gdb
 
 # The parts of the simulator that the script knows. It stops in the second of
@@ -42,7 +43,7 @@ class Happen(unittest.TestCase):
         (top / "script").write_text(debug_gdb.gdb_script(
             debug_gdb.Stop(1, None, 1, 7, "alarm", None, b""), ["sim"],
             top / "helper.py", 1))
-        subprocess.check_call(["cc", "-g", "sim.c", "-o", "sim"], cwd=top)
+        subprocess.check_call([*CC, "-g", "sim.c", "-o", "sim"], cwd=top)
         text = subprocess.run(
             ["gdb", "-nx", "-batch", "-x", "script", *["-ex", "happen"] * 4,
              "sim"], cwd=top, text=True, stdout=subprocess.PIPE,

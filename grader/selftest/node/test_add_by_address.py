@@ -1,7 +1,6 @@
 """GROUP.ADDAT gives an address only to a vacant id of lab 1."""
 
 import contextlib
-import os
 import re
 import shutil
 import signal
@@ -10,6 +9,7 @@ import subprocess
 import unittest
 
 from cluster_bench import started
+from compiler import CC
 from conclave.common import ports
 from machines import Machines
 from sim_world import ROOT, make, real_node
@@ -158,7 +158,7 @@ class AddByAddress(unittest.TestCase):
     def test_the_lookup_of_a_former_address_is_discarded(self):
         library = self.machines.where / "resolver.so"
         gate = self.machines.where / "gate"
-        subprocess.run([*os.environ.get("CC", "cc").split(), "-shared",
+        subprocess.run([*CC, "-shared",
                         "-fPIC", "-o", library, "-xc", "-", "-ldl"],
                        input=RESOLVER, text=True, check=True)
         self.machines.start(

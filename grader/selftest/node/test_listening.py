@@ -2,7 +2,6 @@
 `localhost` in both IP versions."""
 
 import contextlib
-import os
 import pathlib
 import socket
 import subprocess
@@ -10,6 +9,7 @@ import tempfile
 import unittest
 
 from cluster_bench import Launcher
+from compiler import CC
 from conclave.common import ports
 from sim_world import real_node
 from store_client import LIMIT_S, wait_until
@@ -56,7 +56,7 @@ class Listening(unittest.TestCase):
         scratch = tempfile.TemporaryDirectory()
         cls.addClassCleanup(scratch.cleanup)
         cls.library = pathlib.Path(scratch.name, "network.so")
-        subprocess.run([*os.environ.get("CC", "cc").split(), "-shared",
+        subprocess.run([*CC, "-shared",
                         "-fPIC", "-xc", "-", "-o", cls.library, "-ldl"],
                        input=NETWORK, text=True, check=True)
 

@@ -15,6 +15,7 @@ import time
 import unittest
 
 from cluster_bench import Launcher
+from compiler import CC
 from conclave.common import ports
 from relayed_nodes import assert_recovers_from_silence
 from sim_world import real_node
@@ -232,7 +233,7 @@ class Lookups(WithNode):
     def start_with_silent_names(self, last_host, settings=BRISK, command=()):
         (self.top / "resolver.c").write_text(RESOLVER)
         library = self.top / "resolver.so"
-        subprocess.run([*os.environ.get("CC", "cc").split(), "-shared",
+        subprocess.run([*CC, "-shared",
                         "-fPIC", self.top / "resolver.c", "-o", library,
                         "-ldl"], check=True)
         return self.start(settings, ["silent.test"] * 3 + [last_host],

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
+from compiler import CC
 from machines import Machines
 from operated_store import FIRST, OperatedStore
 from paths import ROOT
@@ -82,7 +83,7 @@ class SlowAndFailingDisks(unittest.TestCase):
         cls.addClassCleanup(scratch.cleanup)
         FaultyStore.library = pathlib.Path(scratch.name) / "faulty_disk.so"
         subprocess.run(
-            [*os.environ.get("CC", "cc").split(), "-shared", "-fPIC", "-o",
+            [*CC, "-shared", "-fPIC", "-o",
              FaultyStore.library,
              ROOT / "grader/selftest/support/faulty_disk.c"], check=True)
 

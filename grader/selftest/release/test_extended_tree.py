@@ -12,6 +12,7 @@ import sys
 import tempfile
 import unittest
 
+from compiler import CC
 from full_run import IS_FULL
 from paths import ROOT
 from previous_kit import COMMIT, released_tree
@@ -170,7 +171,7 @@ class ExtendedTree(unittest.TestCase):
         sources = [word[len("build/release/"):-len(".o")] for word in built
                    if re.search(r"/auction/.*\.o|/bids\.c\.o", word)]
         self.assertGreater(len(sources), 6)
-        old.run("cc", "-r", "-nostdlib", "-o", "app.o", *sources)
+        old.run(*CC, "-r", "-nostdlib", "-o", "app.o", *sources)
 
         listing = new.listing()
         self.assertEqual((tests_in(listing), new.built()), (tests, built))

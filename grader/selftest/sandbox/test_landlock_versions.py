@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 import system_python
+from compiler import CC
 from conclave.processes import sandbox_probe
 from conclave.processes.sandbox import BUBBLEWRAP, LIMITS, NODE, SIM
 from paths import ROOT
@@ -79,7 +80,7 @@ class Versions(unittest.TestCase):
             self.skipTest("this kernel cannot filter system calls")
 
     def link(self, name, *arguments):
-        subprocess.run(["cc", *arguments, "-o", self.top / name], check=True)
+        subprocess.run([*CC, *arguments, "-o", self.top / name], check=True)
         (self.top / name).chmod(0o755)
         return self.top / name
 

@@ -11,6 +11,8 @@ import re
 import subprocess
 from typing import NamedTuple
 
+from compiler import CC
+
 SHARED = """\
 #include <stdio.h>
 #include <stdlib.h>
@@ -234,7 +236,7 @@ def observe(functions, names, directory):
             f"memset(&locals, 0xa5, sizeof(locals)), n = {number}, dump(0);"
             f'RESULT("", f{number}()), dump(-1);\n'
             for number in range(len(functions)))}
-    subprocess.run(["gcc", "-w", "-xc", "-", "-o", directory / "twin"],
+    subprocess.run([*CC, "-w", "-xc", "-", "-o", directory / "twin"],
                    input=source.encode(), check=True)
     runs, texts, addresses = [], {}, {}
     output = subprocess.check_output([directory / "twin"]).decode(
