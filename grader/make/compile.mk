@@ -83,7 +83,7 @@ $(OUT)/obj/$2.commands: FORCE
 	    $$(subst ',,$$(notdir $$(wildcard $(STAGE_$1)/*.h))))
 
 $(OUT)/obj/$2/%: STAGE_FLAGS = $(LAB_CODE_FLAGS) $$(MEMCHECK_FLAGS) $($1.flags) \
-    -Werror=implicit-function-declaration
+    -isystem grader/make/libc
 
 $(OUT)/obj/$2/%.c.o: $(STAGE_$1)/%.c $(RULES) $(OUT)/obj/$2.commands | $(NEEDS)
 	$$(compile)
