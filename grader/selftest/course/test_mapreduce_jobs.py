@@ -98,7 +98,7 @@ class Command(unittest.TestCase):
 
     def test_a_node_is_stopped_at_its_memory_limit(self):
         emit = 'emit_words(text, bytes_text("1"), pairs);'
-        leak = """extern void *malloc(size_t);
+        leak = """extern int await_sleep(uint32_t);
             volatile char *bytes = malloc(520 << 20);
             for (int at = 0; at < 520 << 20; at += 4096)
                 bytes[at] = 1;
