@@ -10,7 +10,7 @@ import sys
 from typing import Sequence
 
 from conclave.common.failure import GraderError
-from conclave.course import deadline_names, course_file
+from conclave.course import deadline_names, course_file, course_staff
 from conclave.course.course_file import BadCourse
 from skeleton import SkeletonError
 
@@ -34,6 +34,7 @@ def _without_deadline(args: Sequence[str]) -> Sequence[str]:
 
 
 def main(args: Sequence[str]) -> int:
+    course_staff.close_solutions(_ROOT)
     try:
         args = _without_deadline(args)
         # A course may omit or change tests.

@@ -7,6 +7,7 @@ from __future__ import annotations
 import contextlib
 import os
 from pathlib import Path
+from typing import Sequence
 
 from . import denied, git, posix_acl, privacy
 from .posix_acl import GROUP, OTHERS, OWN_GROUP, OWNER, USER
@@ -14,15 +15,26 @@ from .staff_accounts import Member, Staff
 
 # The directories that the kit creates in a class's results.
 _OF_RESULTS = {"students", "again", "earlier", "replaced", "inputs", "answers",
-               "interviews", "bake-off", ".equal", ".handed-in", ".work"}
+               "given", "interviews", "bake-off", ".equal", ".handed-in",
+               ".work"}
 
 
 def close_solutions(root: Path, staff: Staff,
-                    hidden: Path | None = None) -> list[str]:
+                    *hidden: Path | None) -> list[str]:
     """The repository's history and the build hold the solutions too."""
-    built = root / (os.environ.get("BUILD") or "build") / "release"
-    paths = root / "solution", git.history_of(root, "solution"), built, hidden
+    history = git.history_of(root, "solution")
+    paths = root / "solution", history, _build_to_close(root), *hidden
     return [note for path in paths if path for note in _close(path, staff)]
+
+
+def _build_to_close(root: Path) -> Path:
+    """A build directory outside the kit may have other uses."""
+    build = root / (os.environ.get("BUILD") or "build")
+    if build == root / "build" and not build.is_symlink():
+        return build
+    with contextlib.suppress(OSError):  # The command may build there later.
+        (build / "release").mkdir(0o700)
+    return build / "release"
 
 
 def protect_secret(path: Path | None, staff: Staff) -> list[str]:
@@ -35,25 +47,35 @@ def protect_secret(path: Path | None, staff: Staff) -> list[str]:
             for note in notes]
 
 
-def protect_results(results: Path | None, staff: Staff) -> list[str]:
+def protect_results(results: Path | None, staff: Staff,
+                    planned: Sequence[Path] = ()) -> list[str]:
     """A directory that has other uses, such as a home directory, is never
-    shared, and is closed only if grades in it are open."""
+    shared, and is closed only if grades in it are open. `planned` has the
+    course file's results directories, in which every file counts as a result.
+    """
     if not (results and os.path.isdir(results / "students")):
         return []
     results = results.resolve()
+    is_planned = results in map(Path.resolve, planned) and not any(
+        Path(os.path.realpath(path)).is_relative_to(results)
+        for path in (privacy.ROOT, os.path.expanduser("~")))
     record = privacy.record_of(results)
-    if not record or record.parent != results:
+    if not is_planned and (not record or record.parent != results):
         return _close(results / "students", staff)
-    entries = list(results.iterdir())
-    grades = record, results / "students", results / "marks.csv"
-    is_dedicated = all(
-        entry.name in _OF_RESULTS for entry in entries if entry.is_dir())
+    entries = sorted(results.iterdir())
+    others = [entry.name for entry in entries
+              if entry.is_dir() and entry.name not in _OF_RESULTS]
+    is_dedicated = is_planned or not others
+    grades = [record or results, results / "students", results / "marks.csv"]
     notes = []
     if any(_is_open(path, staff) for path in (
             entries if is_dedicated else grades)):
         notes = _close(results, staff)
-    if is_dedicated and staff.names:
+    if staff.names and is_dedicated:
         _share_tree(results, staff)
+    elif staff.names and not _admitted(results) >= set(staff.members):
+        notes.append(f"note: staff: {results} is not shared, because it also "
+                     f"has the directory {others[0]}; move that elsewhere")
     return notes
 
 

@@ -48,7 +48,7 @@ class Match(NamedTuple):
         if kind == "variant":
             return f"the solution '{name}' in solution/right"
         if kind == "selftest":
-            return f"the solution '{name}' in grader/selftest"
+            return f"the solution '{name}' in solution/selftest"
         if kind == "model":
             step = step_names.shown(f"{lab}/{name}") if lab else name
             return f"the kit's model answer after step {step}"

@@ -13,6 +13,7 @@ from class_results import Results
 from conclave.bugs import planted
 from conclave.course import course_file, discover, kit, official
 from full_run import IS_FULL
+from lab_snippets import VOTES_TWICE
 from packing import archive, autograders, leaks
 from paths import ROOT
 from shared_objects import share_objects
@@ -31,44 +32,6 @@ COURSES = (("guided", "own", "skeleton", "class"),
 SECRET = "the secret of this one course"
 TEST = "election/one_vote_a_term"
 BUG = r"voted for node \d"
-VOTES_TWICE = """\
-#include "election.h"
-#include "raft_msg.h"
-#include "store.h"
-
-void election_saw_term(uint64_t seen)
-{
-    if (seen <= raft.current_term)
-        return;
-    raft.voted_for = raft.leader = NO_NODE;
-    raft.role = FOLLOWER;
-    store_set_vote(raft.current_term = seen, NO_NODE);
-    cond_broadcast(&raft.changed);
-}
-
-void election_heard_leader(int leader) {}
-
-static int await_ballot(void *arg, const struct rpc_request *in,
-                        struct buf *out)
-{
-    struct request_vote ask;
-
-    if (get_request_vote(in->body, &ask) != OK)
-        return RPC_FAILED;
-    election_saw_term(ask.term);
-    struct vote_reply ballot = {raft.current_term,
-                                ask.term == raft.current_term};
-    if (ballot.granted)
-        store_set_vote(ask.term, raft.voted_for = ask.candidate);
-    put_vote_reply(out, &ballot);
-    return await_store_sync() == OK ? OK : RPC_FAILED;
-}
-
-void election_start(void)
-{
-    rpc_handle(METHOD_REQUEST_VOTE, await_ballot, NULL);
-}
-"""
 
 
 @unittest.skipUnless(shutil.which("bwrap") and (ROOT / ".git").exists(),

@@ -83,6 +83,21 @@ class Permissions(Server):
             self.assertNotIn("was open", self.grade(user, umask=0o077))
             self.check_access("rpc", True, f"account {user} graded")
 
+    def test_a_later_key_shares_every_file_of_the_results(self):
+        for results, own in ("rpc/results", "notes"), ("rpc/other", "given"):
+            self.declare("")
+            options = f"--lab rpc --out {results}"
+            self.run_as(INSTRUCTOR, f"rpc.zip {options}")
+            self.code("mail/a.c", 7)
+            self.run_as(INSTRUCTOR, f"--one mail --student 101 {options}")
+            as_user(INSTRUCTOR, lambda: os.makedirs(f"{results}/{own}/mine"),
+                    0o077)
+            self.declare(f"@{STAFF}")
+            self.run_as(INSTRUCTOR, f"--report {results}")
+            paths = tree(results)
+            self.assertEqual(readable(ASSISTANT, paths), paths)
+            self.assertEqual(readable(STUDENT, paths), [])
+
     def test_a_class_that_can_read_existing_results_is_shut_out(self):
         for staff in "", f"@{STAFF}":
             self.start(Directory(0o2770, CLASS), PRIVATE, staff=staff)

@@ -185,7 +185,8 @@ class Planted(unittest.TestCase):
         self.assertEqual(strays, [])
 
     def test_every_patch_is_in_the_directory_of_its_lab(self):
-        patches = {path.stem: path for path in SOLUTION.rglob("*.patch")}
+        patches = {path.stem: path for path in SOLUTION.rglob("*.patch")
+                   if not path.is_relative_to(SOLUTION / "selftest")}
         self.assertEqual(len(patches), len(self.known))
         self.assertEqual(
             [bug.name for bug in self.known if bug.stage !=

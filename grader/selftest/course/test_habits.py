@@ -1,9 +1,9 @@
 """Points follow harm, also in a solution that has several faults at once.
 
-habits/ holds a solution of labs 2, 3 and 5 with a design of its own,
-and patches that give it habits seen in students' code. A model wrote both, and
-labelled the harm. The patches of one lab can be combined. Those of lab 4
-change the reference solution, one at a time.
+solution/selftest/habits/ holds a solution of labs 2, 3 and 5 with a design of
+its own, and patches that give it habits seen in students' code. A model wrote
+both, and labelled the harm. The patches of one lab can be combined. Those of
+lab 4 change the reference solution, one at a time.
 """
 
 import argparse
@@ -17,10 +17,10 @@ from conclave.bugs import hunt, patch, planted, prices
 from conclave.course import discover
 from conclave.reports.report import Report
 from full_run import IS_FULL
-from paths import ROOT
+from paths import ROOT, SOLVED
 
 SLOW = 53
-HABITS = pathlib.Path(__file__).with_name("habits")
+HABITS = SOLVED / "habits"
 LABS = {"election": "2-election", "replication": "3-replication",
         "persistence": "4-persistence", "kv": "5-kv"}
 OWN_DESIGNS = ("election", "replication", "kv")

@@ -6,6 +6,7 @@ import shutil
 import unittest
 
 import preloaded
+from lab_snippets import FRAME_LEAVES_BYTES, SNAPSHOT_HAS_NODE_ID
 from paths import ROOT
 
 SLOW = 5
@@ -32,12 +33,8 @@ class Mistakes(unittest.TestCase):
 
     def test_a_frame_that_is_not_removed_whole(self):
         self.assertIn("it left 4 bytes of one", self.report(
-            "rpc/frames_decoded", "1-rpc/frame.c", "frame_next", """
-            struct wire_in head = wire_in(*in);
-            uint32_t size = get_u32(&head);
-            frame->payload = bytes_of(in->data + 16, size - 12);
-            *in = bytes_of(in->data + size, in->len - size);
-            return 1;"""))
+            "rpc/frames_decoded", "1-rpc/frame.c", "frame_next",
+            FRAME_LEAVES_BYTES))
 
     def test_a_missing_file_is_no_broken_disk(self):
         self.assertIn("await_snapshot_open returned DISK_NOT_", self.report(
@@ -52,15 +49,8 @@ class Mistakes(unittest.TestCase):
 
     def test_snapshots_that_differ(self):
         report = self.report(
-            "kv/replicas_equal", "5-kv/state_image.c", "state_snapshot", """
-            if (is_first) {
-                put_u64(piece, pairs_time_ms());
-                put_u32(piece, (uint32_t)last_version);
-                put_u32(piece, (uint32_t)node_id() << 24);
-                session_snapshot(piece);
-                pairs_freeze();
-                return;
-            }""")
+            "kv/replicas_equal", "5-kv/state_image.c", "state_snapshot",
+            SNAPSHOT_HAS_NODE_ID)
         self.assertRegex(
             report, r"actual node (\d) took one after a restore, and node "
             r"(\d) took one without a restore: both have \d+ bytes; at "

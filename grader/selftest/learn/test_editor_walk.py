@@ -8,6 +8,7 @@ copy of 1-1-error.png.
 import re
 import unittest
 
+import editor_steps
 from full_run import only_in_full_run
 from learner import IDLE, Workspace
 from paths import ROOT
@@ -17,7 +18,6 @@ from sim_world import BUILD
 from store_client import wait_until
 
 PICTURES = ROOT / BUILD / "editor-walk"
-STUB = "Your code here"
 
 
 def indented(lines, depth):
@@ -83,86 +83,12 @@ class Walk(unittest.TestCase):
 
     def test_lab_1(self):
         self.start(self.first, "1-rpc/warmup.c")
-        self.begin(1, 1)
-        self.replace("await_retry", "\nvoid future_start", "",
-                     "static void run_job(void *arg)", "{",
-                     "struct future *f = arg;",
-                     "int result = f->work(f->arg, 0);",
-                     "event_set(&f->ready, result);", "}", "")
-        self.replace("future_start", STUB, 'co_spawn("job", run_job, future)')
-        self.see_error()
-        self.editor.type(";")
-        self.finish()
-
-        self.begin(1, 2)
-        self.replace("await_future", STUB,
-                     "int waited = await_event(&future->ready);")
-        self.replace("await_future", "return", "return waited;")
-        self.see_failure()
-        self.replace("await_future", "*outcome =", "if (waited == OK) {",
-                     "*outcome = (int)future->ready.value;", "}")
-        self.finish()
-
-        self.begin(1, 3)
-        self.replace("await_all", STUB, "struct job jobs[MAX_FAN_OUT];")
-        self.see_error()
-        self.replace("await_all", "return",
-                     "for (int i = 0; i < count; i++) {",
-                     "jobs[i] = (struct job){await_work, arg, i};",
-                     "future_start(&jobs[i].future, await_job, &jobs[i]);",
-                     "}", "for (int i = 0; i < count; i++) {",
-                     "await_future(&jobs[i].future, &outcomes[i]);", "}",
-                     "return OK;")
-        self.replace("", "\nint await_all", "", "struct job {",
-                     "warmup_work work;", "void *arg;", "int number;",
-                     "struct future future;", "};", "",
-                     "static int await_job(void *arg, int unused)", "{",
-                     "struct job *job = arg;",
-                     "return job->work(job->arg, job->number);", "}", "")
-        self.finish("q")
+        editor_steps.type_lab_1(self)
 
     def test_lab_2(self):
         work = Workspace(self.addClassCleanup, "FROM=2")
         self.start(work, "2-election/election.c")
-        self.begin(2, 1)
-        self.replace("election_saw_term", STUB,
-                     "if (term > raft.current_term) {")
-        self.see("error", self.task, r"saw_term\(\) is left open", IDLE)
-        self.editor.type("\n        set_vote(term, NO_NODE);"
-                         "\n        set_role(FOLLOWER, NO_NODE);\n    }")
-        self.finish()
-
-        self.begin(2, 2)
-        self.replace("is_up_to_date", "return", "return args != NULL;")
-        self.replace("may_vote_for", STUB,
-                     "is_current = args->term == raft.current_term;",
-                     "is_free = true;")
-        self.replace("await_vote", STUB, "election_saw_term(args.term);",
-                     "answer.granted = may_vote_for(&args);",
-                     "answer.term = raft.current_term;",
-                     "if (answer.granted) {",
-                     "set_vote(args.term, args.candidate);", "}",
-                     "if (await_store_sync() != OK) {",
-                     "return RPC_FAILED;", "}")
-        self.see_failure()
-        self.editor.press("d")
-        self.editor.in_new_tab("document.body?.innerText.includes('is_free')")
-        self.replace("may_vote_for", "is_free = true",
-                     "is_free = raft.voted_for == NO_NODE ||",
-                     "raft.voted_for == args->candidate;")
-        self.finish()
-
-        self.begin(2, 3)
-        self.replace("is_up_to_date", STUB,
-                     "uint64_t last = store_last_index();")
-        self.replace("is_up_to_date", "return",
-                     "return args->last_log_index >= last;")
-        self.see_failure()
-        self.replace("is_up_to_date", "return",
-                     "if (args->last_log_term != store_term_at(last)) {",
-                     "return args->last_log_term > store_term_at(last);", "}",
-                     "return args->last_log_index >= last;")
-        self.finish("q")
+        editor_steps.type_lab_2(self)
         self.editor.wait_for_prompt()
         self.open_the_other_pages()
 

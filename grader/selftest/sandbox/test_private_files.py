@@ -98,7 +98,6 @@ class Modes(InOpenDirectory):
             advice, = packing._privacy_advice(CourseFile(secret=secret))
             self.assertRegex(advice, "create it: make secret$")
             self.assertEqual(packing.main(["secret", "--secret", str(kit)]), 2)
-            self.assertNotIn("closed", notes.getvalue())
             self.assertEqual(
                 packing.main(["secret", "--secret", str(secret)]), 0)
             self.assertEqual(
@@ -137,7 +136,11 @@ class Modes(InOpenDirectory):
         with privacy.private():
             for name in "students/ann/result.json", "class.json", "thesis/a":
                 archive.replace(self.top / name, b"")
-        self.assertFalse(existing_access.protect_results(self.top, staff))
+        note, = existing_access.protect_results(self.top, staff)
+        self.assertIn("not shared, because it also has the directory thesis",
+                      note)
+        with mock.patch.dict(os.environ, HOME=str(self.top)):
+            existing_access.protect_results(self.top, staff, [self.top])
         self.assertEqual(self.top.stat().st_mode & 0o777, 0o755)
         self.assertEqual((self.top / "thesis").stat().st_mode & 0o777, 0o700)
         (self.top / "class.json").chmod(0o644)

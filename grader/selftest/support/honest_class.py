@@ -4,14 +4,14 @@ They share one structure, and differ only by the few choices that
 honest_election.txt lists, whose first alternative is the most likely.
 """
 
-import pathlib
 import re
 
 from classroom.reports import shipped
+from paths import SOLVED
 
 STEPS = "1 2 3 4a 4b 4c 4d 5a 5b 6a 6b".split()
 _PIECES = re.findall(r"(?ms)^== (\w+) (.*?)\n(.*?)(?=^==|\Z)", (
-    pathlib.Path(__file__).with_name("honest_election.txt").read_text()))
+    (SOLVED / "honest_election.txt").read_text()))
 _INNERMOST = re.compile(r"(?s)<<(?:(\w+)\?)?((?:(?!<<).)*?)>>")
 
 

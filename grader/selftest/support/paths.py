@@ -5,3 +5,4 @@ import pathlib
 SUPPORT = pathlib.Path(__file__).resolve().parent
 SELFTEST = SUPPORT.parent
 ROOT = SELFTEST.parents[1]
+SOLVED = ROOT / "solution" / "selftest"  # fixtures that give away a lab

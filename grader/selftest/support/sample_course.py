@@ -5,7 +5,7 @@ import secrets
 
 from basics import privacy
 from packing.archive import Entry, tar_gz_bytes, zip_bytes
-from paths import ROOT
+from paths import ROOT, SOLVED
 
 COURSE = """\
 [course]
@@ -33,7 +33,7 @@ STUDENTS = {101: "Alder, Ada", 102: "Birch, Boris", 103: "Cedar, Carla",
 
 def _work(name: str) -> Entry:
     """A correct warm-up. One more line makes it only a near copy."""
-    warmup = pathlib.Path(__file__).with_name("sample_warmup.c").read_bytes()
+    warmup = (SOLVED / "sample_warmup.c").read_bytes()
     files = {f"1-rpc/{path.name}": Entry(path.read_bytes())
              for path in ROOT.glob("labs/1-rpc/*.c")}
     files["1-rpc/warmup.c"] = Entry(

@@ -16,6 +16,7 @@ from unittest import mock
 
 import system_python
 from basics import staff_accounts
+from conclave.course import course_staff
 from intake_class import IntakeClass
 from paths import ROOT
 
@@ -108,8 +109,11 @@ def make_directory(name, mode, group=EVERYONE, owner=INSTRUCTOR):
 class Server(IntakeClass):
     @classmethod
     def setUpClass(cls):
-        """Packing closes the kit's solutions, so the accounts get a copy."""
+        """The accounts share one open copy of the kit's solutions."""
         super().setUpClass()
+        patch = mock.patch.object(course_staff, "close_solutions")
+        patch.start()
+        cls.addClassCleanup(patch.stop)
         kit = pathlib.Path(tempfile.mkdtemp(prefix="cv-kit-", dir="/tmp"))
         cls.addClassCleanup(shutil.rmtree, kit)
         shutil.copytree(ROOT / "solution", kit / "solution",
