@@ -17,7 +17,7 @@ from packing import tracked
 from paths import ROOT, SOLVED
 from staff_server import EVERYONE, INSTRUCTOR, STUDENT, readable
 
-SLOW = 10
+SLOW = 12
 SEQUENCE = 30  # tokens; shorter ones are often idioms
 STATEMENTS = 4  # in a function that counts as an answer
 TOKEN = re.compile(r"\w+|[^\w\s]")
