@@ -12,6 +12,7 @@ Each package imports only the packages listed before it:
     ledger/       changes since the last accepted or reported grades
     gradebooks/   files for Canvas and Moodle
     interviews/   questions about each student's own code
+    answer_page/  the page that grades written answers
     bake_off/     clusters with the nodes of several students
 
 cli.py is the command. admission.py checks a download and prepares its grading.

@@ -183,13 +183,22 @@ def line(cells: Sequence[object], comma: str = ",") -> str:
 
 
 def _quoted(cell: object, comma: str) -> str:
-    """A spreadsheet may split a line at any separator, so each needs quotes."""
     text = "" if cell is None else str(cell)
     if isinstance(cell, float):
         text = f"{cell:.10g}".replace(".", "," if comma == ";" else ".")
-    elif isinstance(cell, str) and text.startswith(tuple("=+-@\t")):
-        text = "'" + text
-    if re.search(r'[",;\t\r\n]', text):
+    elif isinstance(cell, str):
+        text = as_text(text)
+    return in_quotes(text, comma)
+
+
+def as_text(text: str) -> str:
+    """A cell that no spreadsheet takes for a formula."""
+    return f"'{text}" if text.startswith(tuple("=+-@\t")) else text
+
+
+def in_quotes(text: str, comma: str) -> str:
+    """A spreadsheet may split a line at any separator, so each needs quotes."""
+    if re.search(r'[",;\t\r\n]', text) or comma in text:
         return '"' + text.replace('"', '""') + '"'
     return text
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import pathlib
 import re
+import shlex
 from typing import NamedTuple
 
 from basics import on_disk
@@ -53,6 +54,15 @@ def _announced(told: Class) -> list[_Announced]:
             path = steps.ROOT / "solution" / directory.name / "answers.md"
             found += [_Announced(due, itinerary.question_points(due), path)
                       for due in deadlines]
+    return found
+
+
+def assigned(told: Class) -> dict[pathlib.Path, list[int]]:
+    """The questions that give points, by the file of their model answers."""
+    found: dict[pathlib.Path, list[int]] = {}
+    for deadline, points, path in _announced(told):
+        if points:
+            found.setdefault(path, []).extend(deadline.questions)
     return found
 
 
@@ -159,4 +169,8 @@ def rubrics(told: Class) -> list[str]:
         noun = "question" if len(numbers) == 1 else "questions"
         lines.append(f"Rubrics for {noun} {', '.join(numbers)}: "
                      f"{path.relative_to(steps.ROOT)}; {advice}")
+    if lines:
+        results = shlex.quote(str(told.inputs.results))
+        lines.append("To grade the answers on a page, which scales the "
+                     f"points: grader/grade-class --answers {results}")
     return lines
