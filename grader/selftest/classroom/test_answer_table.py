@@ -19,7 +19,7 @@ from classroom.common.trouble import Trouble
 from written_class import (NAMES, RESULTS, TABLE, Tab, WrittenClass,
                            answers_file, cells)
 
-SLOW = 10
+SLOW = 13
 COMMENTS = ("=1+1", "-1 for the crash", "@SUM(A1)", "'quoted'", "'=x", "007",
             "1/2", "5", "1E5", 'a, "b"; =c|d', "<img src=x>", "Größe 字")
 
