@@ -231,8 +231,13 @@ class Drive(unittest.TestCase):
         other = self.demo("--keep", "--nodes", "5")
         other.until("holds data of 3 nodes")
         demo = self.demo("--nodes", "1")
-        demo.type("get a")
+        demo.type("get a", "quit")
         demo.until(r"^\(nil\) ")
+        self.assertEqual(demo.end(), 0)
+        self.assertEqual(list(self.data.parent.glob("demo*")), [self.data])
+        demo = self.demo("--keep")
+        demo.type("get a")
+        demo.until('^"again" ')
 
     def test_the_prompt_passes_on_the_stores_commands(self):
         demo = self.demo("--nodes", "3")
