@@ -55,13 +55,22 @@ def replace_files(contents: Mapping[pathlib.Path, bytes | None],
                 partials[path] = stack.enter_context(_partial(path))
                 _write(partials[path], content, (modes or {}).get(path, _MODE))
                 privacy.grant(partials[path], path)
-        stack.callback(signal.pthread_sigmask, signal.SIG_SETMASK,
-                       signal.pthread_sigmask(signal.SIG_BLOCK, _INTERRUPTS))
+        stack.enter_context(uninterrupted())
         for path in contents:
             if path in partials:
                 os.replace(partials[path], path)
             else:
                 path.unlink(missing_ok=True)
+
+
+@contextlib.contextmanager
+def uninterrupted() -> Iterator[None]:
+    """Ctrl-C and polite kills wait until the block has ended."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, _INTERRUPTS)
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 def keep_copy(path: pathlib.Path, suffix: str = ".mine") -> pathlib.Path:

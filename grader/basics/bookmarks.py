@@ -37,7 +37,7 @@ def write(directory: pathlib.Path, bookmark: Bookmark) -> None:
 
 
 def create(directory: pathlib.Path) -> pathlib.Path:
-    directory.mkdir(exist_ok=True)
+    directory.mkdir(0o700, exist_ok=True)
     if not (directory / ".gitignore").exists():
         replace_file(directory / ".gitignore", "*\n")
     return directory

@@ -1,5 +1,6 @@
 """Applies the rule of privacy.py to files that are already there: the
-solutions, the secret and earlier results. Each function returns notes.
+solutions, the secret, earlier results and a student's work. Each function
+returns notes.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ import os
 from pathlib import Path
 from typing import Sequence
 
-from . import denied, git, posix_acl, privacy
+from . import bookmarks, denied, git, posix_acl, privacy
 from .posix_acl import GROUP, OTHERS, OWN_GROUP, OWNER, USER
 from .staff_accounts import Member, Staff
 
@@ -27,14 +28,27 @@ def close_solutions(root: Path, staff: Staff,
     return [note for path in paths if path for note in _close(path, staff)]
 
 
+def close_work(root: Path) -> list[str]:
+    """Closes each place in a student's package that holds their code."""
+    paths = [root / "labs", root / bookmarks.DIRECTORY, _build_to_close(root),
+             root / ".git"]
+    closed = []
+    for path in paths:
+        if _close(path, Staff()) and not _is_open(path.resolve(), Staff()):
+            closed.append(f"{path.name}/")
+    if not closed:
+        return []
+    return [f"Other accounts can no longer read your {', '.join(closed)}."]
+
+
 def _build_to_close(root: Path) -> Path:
     """A build directory outside the kit may have other uses."""
     build = root / (os.environ.get("BUILD") or "build")
-    if build == root / "build" and not build.is_symlink():
-        return build
+    if build != root / "build" or build.is_symlink():
+        build /= "release"
     with contextlib.suppress(OSError):  # The command may build there later.
-        (build / "release").mkdir(0o700)
-    return build / "release"
+        build.mkdir(0o700)
+    return build
 
 
 def protect_secret(path: Path | None, staff: Staff) -> list[str]:
@@ -56,9 +70,9 @@ def protect_results(results: Path | None, staff: Staff,
     if not (results and os.path.isdir(results / "students")):
         return []
     results = results.resolve()
-    is_planned = results in map(Path.resolve, planned) and not any(
-        Path(os.path.realpath(path)).is_relative_to(results)
-        for path in (privacy.ROOT, os.path.expanduser("~")))
+    home = Path(os.path.realpath(os.path.expanduser("~")))
+    is_planned = results in [path.resolve() for path in planned] and not any(
+        path.is_relative_to(results) for path in (privacy.ROOT, home))
     record = privacy.record_of(results)
     if not is_planned and (not record or record.parent != results):
         return _close(results / "students", staff)

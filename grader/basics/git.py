@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import re
+import signal
 import subprocess
 from typing import Iterator
 
@@ -11,6 +12,7 @@ from . import lab_names
 from .manifest import MANIFEST, Trouble, read_manifest
 
 COMMIT = 'git add -A . && git commit -m "Update the kit"'
+_REMOTE_S = 5  # A deadline may be near.
 _MARKER = re.compile(rb"^(?:<{7}|>{7})(?:[ \r]|$)", re.MULTILINE)
 
 
@@ -51,6 +53,46 @@ def is_partners_work(lab: pathlib.Path) -> bool:
     user = output(lab, "var", "GIT_AUTHOR_IDENT") + output(
         lab, "log", "-g", "-1", "--grep-reflog=^commit", "--format=%cn%n%ce")
     return set(author.splitlines()).isdisjoint(re.split(rb" <|> |\n", user))
+
+
+def behind_upstream(root: pathlib.Path) -> list[str]:
+    """A warning if the branch's upstream has commits that this clone lacks.
+    If the remote does not answer, the last fetch decides."""
+    branch = output(root, "symbolic-ref", "-q", "HEAD").strip()
+    if not branch or not is_repository(root):
+        return []
+    fields = os.fsdecode(output(
+        root, "for-each-ref", "--format=%(upstream:short)%0a"
+        "%(upstream:remotename)%0a%(upstream:remoteref)", os.fsdecode(branch)
+    )).split()
+    if len(fields) != 3:
+        return []
+    upstream, remote, ref = fields
+    newest = _remote_commit(root, remote, ref)
+    missing = output(root, "rev-list", "-1", f"HEAD..{newest or upstream}")
+    is_unfetched = newest and not output(root, "cat-file", "-t", newest)
+    if not (missing or is_unfetched):
+        return []
+    return [f"This clone is behind {upstream}, so a partner's work may be "
+            "missing. Run git pull."]
+
+
+def _remote_commit(root: pathlib.Path, remote: str, ref: str) -> str:
+    """Without a terminal, neither git nor ssh can ask for a password."""
+    quiet = {"GIT_TERMINAL_PROMPT": "0", "GIT_ASKPASS": "",
+             "SSH_ASKPASS_REQUIRE": "never"}
+    with subprocess.Popen(
+            ["git", "ls-remote", "--", remote, ref], cwd=root, text=True,
+            env={**os.environ, **quiet}, start_new_session=True,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL) as process:
+        try:
+            return process.communicate(timeout=_REMOTE_S)[0].partition("\t")[0]
+        except subprocess.TimeoutExpired:
+            return ""
+        finally:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
 
 
 def conflict_line(content: bytes) -> int:

@@ -19,6 +19,12 @@ include $(FOLDERS:%=labs/%/lab.mk)
 is_bench := $(filter bench%,$(MAKECMDGOALS))
 STAGES ?= $(or $(if $(is_bench),$(wildcard solution)),labs)
 OUT ?= $(O)/$(if $(is_bench),bench,labs)
+# A supplied solution replaces a lab that is not started. The grader names each lab itself.
+ifneq ($(and $(builds_here),$(wildcard reference/*),$(if $(CONCLAVE_PYTHON)$(wildcard solution),,yes)),)
+supplied := $(shell PYTHONPATH=grader $(python) -B -m conclave.submissions.supplied \
+    $(call q,$(STAGES)) $(FOLDERS))
+$(foreach pair,$(supplied),$(eval STAGE_$(subst =, ?= ,$(pair))))
+endif
 $(foreach lab,$(FOLDERS),$(eval STAGE_$(call name,$(lab)) ?= $(STAGES)/$(lab)))
 
 # A lab's folder; and a lab behind those below it: "rpc election replication".
