@@ -44,8 +44,11 @@ def parser() -> argparse.ArgumentParser:
     sub.add_argument("lab", metavar="LAB", help="its name or number")
     sub.add_argument("--form", default=reference.SOURCE,
                      choices=(reference.SOURCE, reference.OBJECTS))
-    add("seeds", "write the official seeds, for publishing",
-        _SECRET, "whose seeds to write (default: the closed labs)")
+    seeds = add("seeds", "write the official seeds, for publishing",
+                _SECRET, "whose seeds to write (default: the closed labs)")
+    for revealing in sub, seeds:
+        revealing.add_argument("--before-closing", action="store_true", help=(
+            "write it even if the lab still accepts work"))
     add("secret", "create the course's secret").add_argument(
         "--secret", metavar="FILE", type=pathlib.Path, help=_SECRET)
     add("shared-lines",
@@ -60,4 +63,6 @@ def parser() -> argparse.ArgumentParser:
             "the time limit per submission (default: the platform's)"))
         sub.add_argument("--no-check", action="store_true",
                          help="do not grade the reference solution first")
+        sub.add_argument("--no-secret", action="store_true", help=(
+            "use only the public tests and seeds, for practice"))
     return top

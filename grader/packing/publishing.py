@@ -122,23 +122,31 @@ def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> list[str]:
     return texts
 
 
-def past_labs(plan: CourseFile) -> list[str]:
-    """The closed labs. A lab that never closes counts after its last deadline,
-    because course files need not set closed_after_days. Raises Trouble if
-    there is none."""
-    def is_past(section: Assignment) -> bool:
+def require_closed(plan: CourseFile, labs: Sequence[str], what: str) -> None:
+    """Raises Trouble before any closing date that the course sets for them."""
+    for lab in labs:
+        sections = plan.sections_of(lab) if lab in plan.labs else ()
         try:
-            found = _last_deadline(plan, section)
+            ends = [_closes(plan, section) for section in sections]
         except trouble.Trouble:
-            return False
-        return found is not None and (_closes(plan, section) or found[0]) < \
-            datetime.datetime.now(found[0].tzinfo)
+            is_open = True
+        else:
+            now = datetime.datetime.now(datetime.UTC)
+            is_open = any(end >= now for end in ends if end)
+        if is_open:
+            raise Trouble(
+                f"{why_open(plan, lab)}, and its {what} would earn points. "
+                "Nothing was written. Wait until it has closed, or add "
+                "ARGS=--before-closing")
 
-    labs = [lab for lab in plan.labs
-            if all(map(is_past, plan.sections_of(lab)))]
+
+def closed_labs(plan: CourseFile) -> list[str]:
+    """Raises Trouble if there is none."""
+    reasons = {lab: why_open(plan, lab) for lab in plan.labs}
+    labs = [lab for lab in plan.labs if not reasons[lab]]
     if not labs:
         raise Trouble("\n  ".join([
             "no lab is closed by the course's deadlines, so no seeds were "
-            "written. To publish a lab's seeds, name it, such as LAB=1.",
-            *(why_open(plan, lab) for lab in plan.labs)]))
+            "written. Name a lab that has no closing date, such as LAB=1.",
+            *reasons.values()]))
     return labs

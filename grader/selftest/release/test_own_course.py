@@ -2,12 +2,14 @@
 
 import contextlib
 import io
+import json
 import os
 import pathlib
 import re
 import subprocess
 import tempfile
 import unittest
+import zipfile
 from unittest import mock
 
 import doc_pages
@@ -19,7 +21,7 @@ from packing.archive import Entry, write_folder
 from packing.tracked import Trouble
 from paths import ROOT
 
-SLOW = 7
+SLOW = 10
 MIT = (ROOT / "docs/courses/mit-order.ini").read_text()
 
 
@@ -139,6 +141,29 @@ class MitOrder(unittest.TestCase):
         self.assertIn("Points to enter on Gradescope: 174 (election: 110, "
                       "mapreduce: 64)", output)
         self.assertRegex(output, r"/conclave-gradescope-[\d.]+\+\w{10}\.zip\n")
+
+    def test_a_private_autograder_gets_a_lasting_secret_and_hides_tests(self):
+        def contents(*options):
+            output = self.make("gradescope", "--no-check", "--labs", "16",
+                               *options)
+            with zipfile.ZipFile(output.splitlines()[0]) as package:
+                settings = json.loads(package.read("conclave.json"))
+                has_seeds = "secret" in package.namelist()
+                return (has_seeds and package.read("secret"),
+                        settings["visibility"])
+
+        text, secret = self.path.read_text(), self.top / "course-secret"
+        self.addCleanup(self.path.write_text, text)
+        self.addCleanup(secret.write_text, secret.read_text())
+        self.path.write_text(re.sub(r"(?m)^secret =.*", "", text))
+        secret.unlink()
+        self.assertFalse(contents("--no-secret")[0] or secret.exists())
+        with contextlib.redirect_stderr(io.StringIO()):
+            seeds, visibility = contents()
+            self.assertEqual(contents()[0], seeds)
+        self.assertIn(b"mapreduce/", seeds)
+        self.assertEqual(visibility, "after_published")
+        self.assertEqual(secret.stat().st_mode & 0o077, 0)
 
     def test_the_points_omit_hidden_tests_that_a_platform_cannot_score(self):
         text = self.path.read_text()

@@ -162,8 +162,8 @@ class Platforms(standin.Folder):
         found = json.loads((self.folder / "results/results.json").read_text())
         self.is_full(found["score"], sum(test["max_score"]
                                          for test in found["tests"]), said)
-        self.assertEqual({test["visibility"] for test in found["tests"]},
-                         {"visible"})
+        self.assertEqual({test["visibility"] for test in found["tests"]
+                          if "/hidden-" in test["name"]}, {"after_published"})
         self.assertEqual(status, 0)
 
     def test_prairielearn(self):
