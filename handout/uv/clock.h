@@ -21,7 +21,8 @@ struct clock {
     uv_idle_t next_round;   /* rings for one that is due already */
     double rate;            /* node time per real time */
     int64_t wall_offset_us; /* added to the wall clock */
-    uint64_t zero_us;       /* host_pace_now_us when this clock started */
+    bool counts_suspension; /* it runs on while the machine is suspended */
+    uint64_t zero_us;       /* its source's time when this clock started */
     uint64_t alarm_us;      /* when the node wants it, UINT64_MAX: never */
     uint64_t armed_us;      /* what the timer is set for */
 };

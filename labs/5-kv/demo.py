@@ -24,7 +24,7 @@ _REQUIREMENTS = [
     Requirement("kv/1a", "KV_SET", "m?set"),
     Requirement("kv/1b", "KV_GET", "getm?|getset|getrange|substr|strlen|load"),
     Requirement("kv/2a", "KV_MGET", "mget|exists|touch|type|dbsize"),
-    Requirement("kv/2b", "KV_DEL", "del|unlink|getdel|flushall|flushdb"),
+    Requirement("kv/2b", "KV_DEL", "del|unlink|getdel"),
     Requirement("kv/4a", "pairs_advance",
                 f"p?ttl|p?expiretime|p?setex|{_SET_WITH}[ep]x(at)?"),
     Requirement("kv/4b", "KV_EXPIRE", "p?expire(at)?|persist|getex"),

@@ -64,6 +64,11 @@ static void change_something(void)
 
     if (what == 0) {
         advance(pairs_time_ms() + selftest_random(10));
+    } else if (what == 1 && selftest_random(20) == 0) {
+        conclave_pairs_flush();
+        now = (struct world){0};
+    } else if (what == 2) {
+        conclave_pairs_free_some(selftest_random(KEYS));
     } else if (what < 8) {
         CHECK(pair_remove(key_of(key)) == (now.version[key] > 0));
         now.version[key] = now.expires_at_ms[key] = 0;

@@ -19,9 +19,12 @@ class Backup(BackupCluster):
             self.assertEqual(self.ask("REQ", session, 1, "INCR", "n"), 1)
             kept = self.ask("GETM", "kept")
             self.succeeds("--backup", "store.backup")
-            self.ask("SET", "later", "x")
+            later_version = self.ask("CAS", "later", 0, "x")
+            later_session = self.ask("SESSION")
         self.restore("store.backup")
         with self.cluster:
+            self.assertGreater(self.ask("SESSION"),
+                               max(later_version, later_session))
             self.assertEqual(self.ask("GETM", "kept"), kept)
             self.assertIsNone(self.ask("GET", "later"))
             self.assertTrue(4000 < self.ask("TTL", "expiring") <= 5000)

@@ -51,6 +51,21 @@ class RollingUpgrade(unittest.TestCase):
         store.start(2)
         store.catch_up([1, 2])
 
+    def test_flushall_waits_for_the_last_node_of_the_previous_kit(self):
+        store = self.old_store(WITH_THE_KEY)
+        store.restart(1, 2)
+        store.stop(3)
+        store.catch_up([1, 2])
+        self.assertIn("-BUSY node 3 runs an older kit",
+                      store.ask_leader("FLUSHALL"))
+        self.assertEqual(store.ask_leader("EXISTS", "marker"), 1)
+        store.start(3)
+        store.insist("FLUSHALL")
+        store.catch_up(FIRST)
+        store.stop(3)
+        store.insist("FLUSHALL")
+        self.assertEqual(store.ask_leader("DBSIZE"), 0)
+
     def test_an_empty_node_waits_for_a_holder_of_the_previous_kit(self):
         store = self.old_store(WITH_THE_KEY)
         store.stop(2)

@@ -2,9 +2,11 @@
 (handout/apps/kv/kv_clock.h): never less than it was given, whatever the clocks on the
 wall say, and more only by what nobody has measured."""
 
+import asyncio
 import unittest
 
 from conclave import test
+from conclave.common.resp import encode_command
 from sim_world import holds
 
 SLOW = 6
@@ -105,11 +107,60 @@ async def last_write_before_replay(c):
     await check_left(c, c.kv.client(), GIVEN_MS - 2_000)
 
 
+@test("A lock outlives the leader that granted it", points=1, nodes=3,
+      config={**BRISK, "pre_vote": 1}, clocks={1: 3.0})
+async def inherited_lock(c):
+    """Node 1 restarts after a long idle period, leads, grants a lock and
+    crashes. The followers have not applied the lock's entry."""
+    await first_write(c, 1, "SET", "other", "x")
+    await c.sleep(25_000)
+    await c.kill(1)
+    await c.start(1)
+    await first_write(c, 1, "SET", "lock", "me", "PX", 20_000)
+    await c.kill(1)
+    reply = "none yet"
+    while reply not in (None, b"OK"):
+        reply = await c.cmd(c.rng.choice((2, 3)), "SET", "lock", "you", "NX")
+        await c.sleep(1)
+    c.check(reply is None, expected="the lock is held", observed=repr(reply))
+    await check_left(c, c.kv.client(), 20_000 - 2_000)
+
+
+@test("Many keys expire together", points=1, nodes=1,
+      config={**BRISK, "pre_vote": 1})
+async def mass_expiry(c):
+    """The node answers other requests while it removes them."""
+    await c.kv.client().run("SET", "stays", 1, "PX", HOUR_MS)
+    client = await c.client(1)
+    await client.send(b"".join(
+        encode_command("SET", key, 1, "PX", 1000) for key in range(7000)))
+    for _ in range(7000):
+        await client.reply()
+    await c.sleep(1100)
+    await c.disk.set(1, sync_us=0)
+    watcher = await c.client(1)
+    size = asyncio.ensure_future(client.cmd("DBSIZE"))
+    sent = 0
+    while not size.done():
+        await watcher.send(encode_command("PEEK"))
+        await c.sleep(0.002)
+        sent += 1
+    counts = {(await watcher.reply())[1] for _ in range(sent)}
+    c.check(size.result() == 1 and counts - {1, 7001},
+            expected="a pause on the way to one key", observed=str(counts))
+
+
 class TimeToLive(unittest.TestCase):
     def test_holds_in_the_simulated_world(self):
         for function in (all_at_once, one_by_one, under_load,
                          write_before_replay, last_write_before_replay):
             holds(self, "kv", function, range(1, 6))
+
+    def test_no_key_expires_early(self):
+        holds(self, "kv", inherited_lock, range(1, 4))
+
+    def test_many_keys_expire_in_slices(self):
+        holds(self, "kv", mass_expiry, [1])
 
     def test_holds_where_members_change(self):
         for function in (all_at_once, write_before_replay):

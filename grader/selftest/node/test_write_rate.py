@@ -184,7 +184,7 @@ async def large(c):
         results = []
         while c.now_ms() < until_ms:
             replies, took_ms = await pipeline(c, leader, commands)
-            expect(c, took_ms < 1000 + COMMIT_MS, "no long wait", took_ms)
+            expect(c, took_ms < 2000 + COMMIT_MS, "no long wait", took_ms)
             results.append(not isinstance(replies[-1], RespError))
             await c.sleep(50)
         return results
@@ -196,6 +196,28 @@ async def large(c):
             repeat(commands, until_ms), repeat([("SET", "a", 1)], until_ms))
         expect(c, sum(greedy) >= 3 and sum(modest) >= 5, "both clients write",
                (greedy, modest))
+
+
+@test("Small writes starve no large one", points=1, nodes=3, config=LIMITED)
+async def in_order(c):
+    """Thirty clients each send one SET at a time."""
+    leader = await rested_leader(c)
+    until_ms = c.now_ms() + 7000
+
+    async def write():
+        while c.now_ms() < until_ms:
+            if is_busy(await c.cmd(leader, "SET", "a", 1, quiet=True)):
+                await c.sleep(100)
+
+    writers = asyncio.gather(*(write() for _ in range(30)))
+    await c.sleep(2000)
+    for _ in range(2):
+        replies, took_ms = await pipeline(
+            c, leader, [("MSET", *["b", 1] * (RATE // 2))])
+        expect(c, replies == [b"OK"] and took_ms < 2000, "OK in its turn",
+               (replies, took_ms))
+        await c.sleep(500)
+    await writers
 
 
 @test("An election allows no burst", points=1, nodes=3, config=LIMITED)
@@ -294,12 +316,12 @@ class WriteRate(unittest.TestCase):
         holds(self, "kv", shared, range(1, 4))
 
     def test_one_group(self):
-        for scenario in turns, kinds, large, election:
+        for scenario in turns, kinds, large, in_order, election:
             holds(self, "kv", scenario, [1])
 
     def test_shards(self):
         holds(self, "sharding", groups, [1])
 
     def test_transactions(self):
-        for scenario in groups, coordinators, large:
+        for scenario in groups, coordinators, large, in_order:
             holds(self, "transactions", scenario, [1])

@@ -39,7 +39,7 @@ hello | hello 2 | hello 3 | hello n | reset | auth v | auth default v
 auth v v | client setname k | client getname | nothing k
 """
 
-# In a transaction these see all of its writes, or are refused.
+# In a transaction these are refused.
 ALONE = """
 setrange k r v | setrange k r v | incrbyfloat k f | incrbyfloat k f
 rename k k | renamenx k k | copy k k R | object encoding k | flushall | flushdb
@@ -67,13 +67,8 @@ class Commands:
         return [[b"discard"], self._fill(self.rng.choice(self.alone))]
 
     def next(self):
-        """The words of a command; or of two that must come together."""
-        words = self._fill(self.rng.choice(self.forms))
-        if words[0].lower() != b"watch" or len(words) == 1:
-            return [words]
-        # A key that comes and goes again is changed to Redis alone.
-        return [[b"mset"] + [part for key in words[1:] for part in (key, b"1")],
-                words]
+        """The words of a command, in a list of commands."""
+        return [self._fill(self.rng.choice(self.forms))]
 
     def _fill(self, form):
         rng = self.rng

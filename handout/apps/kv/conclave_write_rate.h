@@ -3,9 +3,9 @@
  * `write_rate` in the configuration.
  *
  * The limit is a token bucket that holds one second of writes. A write takes a token
- * for each of its commands, and waits for the last of them. If that is not free within a
- * second of its arrival, or if it needs more than the bucket holds, it is refused before
- * anything is done. The invariant: no token is promised for more than a second ahead.
+ * for each of its commands, and waits for the last of them. If the first is not free within
+ * a second of its arrival, or if it needs more than the bucket holds, it is refused before
+ * anything is done. The invariant: no token is promised for more than two seconds ahead.
  *
  * A new leader's bucket is empty, so that an election allows no extra burst.
  *
@@ -41,7 +41,7 @@ void conclave_rate_start(void);
 bool conclave_rate_counts(const struct kv_command *command);
 
 /* Takes tokens at this leader, and sets how long the caller must wait before it
- * writes. Returns false, and takes none, if that is longer than max_wait_us. */
+ * writes. Returns false, and takes none, if the first is not free within max_wait_us. */
 bool conclave_rate_reserve(uint32_t tokens, uint64_t max_wait_us,
                            uint64_t *wait_us);
 

@@ -3,6 +3,7 @@
  */
 #include "app.h"
 #include "boot.h"
+#include "conclave_flush.h"
 #include "kv.h"
 #include "kv_clock.h"
 #include "kv_node.h"
@@ -17,5 +18,5 @@ void app_start(void)
 {
     kv_node_start(BACKUP_OF_STORE, NULL);
     conclave_lease_status_start();
-    boot_start(kv_clock_watch(&kv_machine));
+    boot_start(kv_clock_watch(conclave_flush_start(&kv_machine)));
 }

@@ -19,9 +19,10 @@
  * What nobody has measured, because no node ran, does not count: a key may then live
  * longer than it was given.
  *
- * A key goes early in one case. Such a node leads, writes the key, and dies before the
- * next leader has applied any of its writes. That one has measured more time since the
- * entry before, and takes the key for so much older.
+ * The stamps of such a node are lower than the others expect. So each entry of another
+ * leader restarts a node's count, and a new leader's time stands still until it has
+ * applied those. No key then expires early. Graded nodes (conclave_is_operated) leave out
+ * the new leader's part.
  */
 #ifndef CONCLAVE_KV_CLOCK_H
 #define CONCLAVE_KV_CLOCK_H

@@ -111,13 +111,18 @@ static size_t command_bytes(const struct kv_command *command)
     return len;
 }
 
-bool kv_fits_entry(const struct kv_command commands[], uint32_t count)
+size_t conclave_entry_bytes(const struct kv_command commands[], uint32_t count)
 {
     size_t len = HEAD_BYTES;
 
     for (uint32_t i = 0; i < count; i++)
         len += command_bytes(&commands[i]);
-    return len <= MAX_COMMAND_BYTES;
+    return len;
+}
+
+bool kv_fits_entry(const struct kv_command commands[], uint32_t count)
+{
+    return conclave_entry_bytes(commands, count) <= MAX_COMMAND_BYTES;
 }
 
 struct kv_command get_kv_command(struct wire_in *in)

@@ -17,6 +17,9 @@ static inline bool kv_is_encodable(const struct kv_command *command)
     return command->key_count <= KV_MAX_KEYS;
 }
 
+/* The length of the entry for these commands. */
+size_t conclave_entry_bytes(const struct kv_command commands[], uint32_t count);
+
 /* Whether the entry for these commands has at most MAX_COMMAND_BYTES. */
 bool kv_fits_entry(const struct kv_command commands[], uint32_t count);
 

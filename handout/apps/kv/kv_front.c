@@ -19,6 +19,7 @@
 #include "app.h"
 #include "client.h"
 #include "co.h"
+#include "conclave_window.h"
 #include "conclave_write_rate.h"
 #include "kv_ask.h"
 #include "kv_script.h"
@@ -116,14 +117,18 @@ static bool is_alone(const struct kv_ask *ask, const struct kv_list *list,
 static int read_some(struct client_request *requests[], int count,
                      struct kv_ask asks[], struct kv_list *list)
 {
+    size_t batch_bytes = conclave_window_batch_bytes();
     size_t len_bytes = 0;
     bool has_session = false;
+    bool has_write = false;
     int taken = 0;
 
     while (taken < count && len_bytes <= MAX_ENTRY_BYTES) {
         struct kv_ask *ask = &asks[taken];
         read_one(ask, requests[taken], list);
-        if (is_alone(ask, list, has_session)) {
+        has_write |= ask->word && ask->word->is_write;
+        if (is_alone(ask, list, has_session) ||
+            (has_write && len_bytes + ask->entry_bytes > batch_bytes)) {
             if (taken == 0)
                 return 1;
             list->count = ask->first;

@@ -12,7 +12,7 @@ void kv_front_start(void);
 /* Transactions: MULTI, EXEC, DISCARD, WATCH, UNWATCH. */
 void kv_multi_start(void);
 
-/* What goes over all keys: SCAN, KEYS, RANDOMKEY, FLUSHALL, FLUSHDB; and what
+/* What goes over all keys: SCAN, KEYS, RANDOMKEY; and what
  * needs to know how long values are. For a node that keeps them in kv_pairs.h. */
 void kv_keyspace_start(void);
 

@@ -1,47 +1,37 @@
 /*
- * kv_keyspace.c - commands over all keys: SCAN, KEYS, RANDOMKEY, FLUSHALL; and
+ * kv_keyspace.c - commands over all keys: SCAN, KEYS, RANDOMKEY; and
  * what else needs the keys themselves (kv_pairs.h).
  *
  * There may be millions, and a node must not be kept from its heartbeats: so each
- * goes over a part of them, and lets others run before the next. What KEYS finds
- * is therefore no state at one moment, and FLUSHALL removes what was there when it
- * came piece by piece.
+ * goes over a part of them, and lets others run before the next. No entry is applied
+ * while KEYS runs, so writes wait for it, as in Redis.
  *
  * A cursor of SCAN is a place in the map of one node (map_walk). It carries a mark
- * of that node's life: if another leads by now, the walk begins anew, and so does
+ * of that map: if another leads by now, the walk begins anew, and so does
  * not miss what its former half has shown.
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "client.h"
 #include "client_commands.h"
 #include "co.h"
-#include "conclave_write_rate.h"
-#include "event.h"
 #include "kv_ask.h"
 #include "kv_clock.h"
 #include "kv_front.h"
 #include "kv_pairs.h"
-#include "kv_stub.h"
 #include "node.h"
 #include "state.h"
 
 #define USUAL_COUNT       10   /* keys that a SCAN looks at */
 #define MAX_COUNT         5000 /* keys that are looked at without a pause */
 #define SAMPLED           1000 /* places, to estimate what all keys take */
-#define MAX_DEL_BYTES     (256u << 10) /* of keys in one entry */
 #define MAX_PATTERN_BYTES 4096
 #define MAX_MATCH_STEPS   (32u << 20) /* without a pause, in the worst case */
 #define LONG_PATTERN      "ERR a pattern has at most 4096 bytes"
 #define PLACE_BITS \
     32 /* of a cursor: the rest is the mark. Some clients
                                read a cursor as a number of 53 bits */
-
-static bool is_walking;        /* somebody goes over all keys */
-static struct cond walk_ended; /* broadcast when he has done so */
 
 /* ---- What the front wants to know ------------------------------------------- */
 
@@ -187,7 +177,6 @@ static const char *read_options(const struct client_request *request,
 static void scan(struct client_request *request)
 {
     struct walk walk = {.pattern = bytes_text("*")};
-    uint64_t mark = ((uint64_t)node_id() * 31 + node_incarnation()) % (1 << 20);
     size_t count = USUAL_COUNT;
     uint64_t cursor;
     char text[32];
@@ -201,6 +190,7 @@ static void scan(struct client_request *request)
     }
     if (!kv_is_replica_read(request->client) && !await_current(request))
         return;
+    uint64_t mark = conclave_pairs_seed() % (1 << 20);
     if (cursor >> PLACE_BITS == mark)
         walk.place = (uint32_t)cursor;
     walk_on(&walk, count);
@@ -213,19 +203,21 @@ static void scan(struct client_request *request)
     buf_free(&walk.keys);
 }
 
-/* Walks over all keys, or until an answer has no room for more. One does so at a
- * time, however many have asked: between two parts, others than they run. */
-static void await_walk(struct walk *walk)
+/* Walks over all keys of one state, or until an answer has no room for more. Returns
+ * false if the request has been given up. */
+static bool await_walk(struct walk *walk, struct client *client)
 {
-    while (is_walking && await_cond(&walk_ended) == OK)
-        continue;
-    is_walking = true;
+    struct kv_retry retry = kv_retry_start(client);
+    bool is_done;
+
+    if (await_conclave_machine_hold() != OK)
+        return false;
     do {
         walk_on(walk, MAX_COUNT);
-    } while (walk->place > 0 && walk->keys.len <= MAX_CLIENT_ANSWER_BYTES &&
-             await_sleep_us(1) == OK);
-    is_walking = false;
-    cond_broadcast(&walk_ended);
+        is_done = walk->place == 0 || walk->keys.len > MAX_CLIENT_ANSWER_BYTES;
+    } while (!is_done && await_sleep_us(0) == OK && kv_may_retry(&retry));
+    conclave_machine_release();
+    return is_done;
 }
 
 /* KEYS pattern */
@@ -239,8 +231,11 @@ static void keys(struct client_request *request)
     }
     if (!kv_is_replica_read(request->client) && !await_current(request))
         return;
-    await_walk(&walk);
-    if (walk.keys.len > MAX_CLIENT_ANSWER_BYTES) {
+    if (!await_walk(&walk, request->client)) {
+        resp_error(request->reply,
+                   "BUSY KEYS has not finished within %d seconds; use SCAN",
+                   CLIENT_DEADLINE_MS / 1000);
+    } else if (walk.keys.len > MAX_CLIENT_ANSWER_BYTES) {
         resp_error(request->reply,
                    "TOOLARGE too many keys for one reply; use SCAN");
     } else {
@@ -276,97 +271,6 @@ static void random_key(struct client_request *request)
     buf_free(&walk.keys);
 }
 
-/* ---- FLUSHALL ------------------------------------------------------------------ */
-
-/* Keys for one DEL. They are copies, for others may remove a key while the DEL
- * is on its way. */
-struct victims {
-    struct bytes keys[KV_MAX_KEYS]; /* into copies */
-    size_t ends[KV_MAX_KEYS];       /* of each, in copies */
-    int count;                      /* how many */
-    bool is_full;                   /* there were more at this place */
-    struct buf copies;              /* one behind the other */
-};
-
-static void add_victim(const struct map_node *node, void *arg)
-{
-    struct victims *victims = arg;
-
-    victims->is_full = victims->count == KV_MAX_KEYS ||
-                       victims->copies.len > MAX_DEL_BYTES;
-    if (victims->is_full)
-        return;
-    put_bytes(&victims->copies, node->key);
-    victims->ends[victims->count++] = victims->copies.len;
-}
-
-/* Removes the next keys; *place is where to go on. */
-static enum proposed await_flush(struct victims *victims, uint64_t *place)
-{
-    struct kv_command command = {.op = KV_DEL, .keys = victims->keys};
-    struct buf ignored = {0};
-    size_t at = 0;
-
-    victims->count = 0;
-    buf_clear(&victims->copies);
-    for (int i = 0; i < 10 * KV_MAX_KEYS && 2 * victims->count < KV_MAX_KEYS;
-         i++) {
-        uint64_t next = pairs_walk(*place, add_victim, victims);
-        if (victims->is_full)
-            break; /* the rest of this place comes next */
-        *place = next;
-        if (next == 0)
-            break;
-    }
-    for (int i = 0; i < victims->count; i++) {
-        victims->keys[i] = bytes_of(victims->copies.data + at,
-                                    victims->ends[i] - at);
-        at = victims->ends[i];
-    }
-    command.key_count = (uint32_t)victims->count;
-    if (victims->count == 0)
-        return await_sleep_us(1) == OK ? PROPOSED_OK : PROPOSED_CANCELLED;
-    enum proposed proposed = kv_await(&command, 1, &ignored);
-    if (proposed == PROPOSED_OK)
-        proposed = kv_stub_find(buf_span(&ignored));
-    buf_free(&ignored);
-    return proposed;
-}
-
-/* FLUSHALL, FLUSHDB [ASYNC | SYNC] */
-static void flush(struct client_request *request)
-{
-    struct kv_ask ask = {.request = request, .argc = 1, .argv = request->argv};
-    uint64_t place = 0;
-
-    if (request->argc > 2 ||
-        (request->argc == 2 && !word_is(request->argv[1], "ASYNC") &&
-         !word_is(request->argv[1], "SYNC"))) {
-        resp_error(request->reply, "ERR syntax error");
-        return;
-    }
-    if (!await_current(request))
-        return;
-    enum proposed proposed = await_conclave_rate(request->client, 1);
-    if (proposed != PROPOSED_OK) {
-        kv_reply_refusal(&ask, proposed, request->reply);
-        return;
-    }
-    struct victims *victims = calloc(1, sizeof *victims);
-    if (!victims)
-        node_fatal("out of memory for %d keys", KV_MAX_KEYS);
-    do {
-        victims->is_full = false;
-        proposed = await_flush(victims, &place);
-    } while (proposed == PROPOSED_OK && (place > 0 || victims->is_full));
-    buf_free(&victims->copies);
-    free(victims);
-    if (proposed == PROPOSED_OK)
-        resp_simple(request->reply, "OK");
-    else
-        kv_reply_refusal(&ask, proposed, request->reply);
-}
-
 /* ---- Registering ------------------------------------------------------------------ */
 
 void kv_keyspace_start(void)
@@ -375,17 +279,13 @@ void kv_keyspace_start(void)
         {.name = "scan", .min_argc = 2, .fn = scan},
         {.name = "keys", .min_argc = 2, .max_argc = 2, .fn = keys},
         {.name = "randomkey", .min_argc = 1, .max_argc = 1, .fn = random_key},
-        {.name = "flushall", .min_argc = 1, .fn = flush},
-        {.name = "flushdb", .min_argc = 1, .fn = flush},
     };
 
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         struct client_command command = commands[i];
         command.is_ordered = true;
-        command.is_write = command.fn == flush;
         client_add(&command);
     }
-    cond_init(&walk_ended, "another walk over all keys");
     client_info("Memory", put_memory);
     client_info("Keyspace", put_keyspace);
     kv_read_here = read_here;

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "conclave_watch.h"
+#include "kv_ask.h"
 #include "node.h"
 
 void multi_unwatch(struct transaction *it)
@@ -13,6 +15,8 @@ void multi_unwatch(struct transaction *it)
     while (it->watched) {
         struct watched *next = it->watched->next;
         it->held_bytes -= sizeof *it->watched + it->watched->key.len;
+        if (it->watched->token != 0 && !kv_below.await_together)
+            conclave_watch_remove(it->watched->key, it->watched->token);
         free(it->watched);
         it->watched = next;
     }

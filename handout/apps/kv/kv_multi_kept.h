@@ -11,6 +11,7 @@
 struct watched {
     struct watched *next; /* or NULL */
     uint64_t version;     /* 0: there was no such key */
+    uint64_t token;       /* see conclave_watch.h; 0: none */
     struct bytes key;     /* behind the struct */
 };
 

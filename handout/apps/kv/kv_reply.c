@@ -45,6 +45,12 @@ static const char *silence_cause(void)
     return "is not in this node's configuration";
 }
 
+static void put_full_disk(struct buf *out)
+{
+    resp_error(out, "MISCONF too few nodes can store writes; check for "
+                    "full disks. Writes resume when there is free space");
+}
+
 void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
                       struct buf *out)
 {
@@ -58,8 +64,7 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
         if (ask->request)
             client_was_moved(ask->request->client);
     } else if (proposed == PROPOSED_BUSY && kv_lacks_room() && disk_is_low()) {
-        resp_error(out, "MISCONF too few nodes can store writes; check for "
-                        "full disks. Writes resume when there is free space");
+        put_full_disk(out);
     } else if (proposed == PROPOSED_BUSY && kv_lacks_room()) {
         resp_error(out, "MISCONF this leader has committed nothing for a long "
                         "time; writes resume when it commits again");
@@ -101,7 +106,10 @@ bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
         kv_below.put_elsewhere(ask, out);
         return true;
     case KV_SHARD_FULL:
-        resp_error(out, "OOM the key's shard is full; nothing was done");
+        if (answer->number == CONCLAVE_DISK_IS_FULL && conclave_is_operated())
+            put_full_disk(out);
+        else
+            resp_error(out, "OOM the key's shard is full; nothing was done");
         return true;
     case KV_NOT_A_NUMBER:
         resp_error(out, "ERR value is not an integer or out of range");

@@ -25,6 +25,7 @@
 #include "client.h"
 #include "client_cluster.h"
 #include "co.h"
+#include "conclave_window.h"
 #include "conclave_write_rate.h"
 #include "kv.h"
 #include "kv_ask.h"
@@ -168,6 +169,7 @@ static void read_part(struct client_request *requests[], int count,
                       struct part *part)
 {
     struct kv_list *list = &part->list;
+    size_t batch_bytes = conclave_window_batch_bytes();
     size_t len = 0;
 
     for (; part->taken < count && len <= MAX_BATCH_BYTES; part->taken++) {
@@ -179,6 +181,11 @@ static void read_part(struct client_request *requests[], int count,
             break;
         }
         len += ask->entry_bytes;
+        if (part->taken > 0 && len > batch_bytes &&
+            !KV_IS_READ(list->all[0].op)) {
+            list->count = ask->first;
+            break;
+        }
     }
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "conclave_watch.h"
 #include "kv_ask.h"
 #include "kv_expiry.h"
 #include "kv_pairs.h"
@@ -13,7 +14,6 @@
 
 #define SYNTAX       "ERR syntax error"
 #define NOT_A_NUMBER "ERR value is not an integer or out of range"
-#define NO_VERSION   (KV_ANY_VERSION - 2) /* no key ever has it */
 
 struct kv_command *kv_add(struct kv_ask *ask, struct kv_list *list,
                           enum kv_op op, const struct bytes *keys, int count)
@@ -127,7 +127,8 @@ static void add_past(struct kv_ask *ask, struct kv_list *list,
     struct kv_command *check;
 
     if (ask->session > 0 && options->must_be_new) {
-        kv_add(ask, list, KV_CAS, ask->argv + 1, 1)->version = NO_VERSION;
+        kv_add(ask, list, KV_CAS, ask->argv + 1, 1)->version =
+            CONCLAVE_NO_VERSION;
         return;
     }
     if (ask->session == 0 && (options->must_be_new || options->must_be_there)) {

@@ -71,7 +71,8 @@ bool conclave_rate_reserve(uint32_t tokens, uint64_t max_wait_us,
     refill(at_ns);
     if (free_at_ns(tokens) > at_ns)
         *wait_us = (uint64_t)(free_at_ns(tokens) - at_ns) / 1000;
-    if (*wait_us > max_wait_us)
+    if (next_token_ns > at_ns &&
+        (uint64_t)(next_token_ns - at_ns) / 1000 > max_wait_us)
         return false;
     next_token_ns += tokens * token_ns();
     return true;
@@ -175,14 +176,14 @@ static uint32_t tokens_of(const struct kv_ask *ask, const struct kv_list *list)
     return count_tokens(list, ask->first, ask->count);
 }
 
-/* Whether a request can have its tokens by a time, or why not. */
+/* Whether a request has its turn by a time, or why not. Its size does not matter, or
+ * smaller requests would starve it. */
 static enum proposed check_tokens(uint32_t tokens, int64_t until_ns)
 {
     if (is_over_rate(tokens))
         return CONCLAVE_PROPOSED_OVER_RATE;
-    return tokens > 0 && free_at_ns(tokens) > until_ns
-               ? CONCLAVE_PROPOSED_THROTTLED
-               : PROPOSED_OK;
+    return tokens > 0 && next_token_ns > until_ns ? CONCLAVE_PROPOSED_THROTTLED
+                                                  : PROPOSED_OK;
 }
 
 /* Takes the tokens that are free by a time, for as many requests as they suffice.
@@ -193,7 +194,8 @@ static int take_tokens(const struct kv_ask asks[], int count,
     for (int i = 0; i < count; i++) {
         uint32_t tokens = tokens_of(&asks[i], list);
 
-        if (check_tokens(tokens, until_ns) != PROPOSED_OK)
+        if (is_over_rate(tokens) ||
+            (tokens > 0 && free_at_ns(tokens) > until_ns))
             return i;
         next_token_ns += tokens * token_ns();
     }
@@ -236,6 +238,8 @@ enum proposed await_conclave_rate_batch(const struct kv_ask asks[], int *count,
         if (proposed == PROPOSED_OK) {
             if (last_ns > turn_ns + TURN_NS)
                 last_ns = turn_ns + TURN_NS;
+            if (last_ns < turn_ns)
+                last_ns = turn_ns;
             taken = take_tokens(asks, taken, list, last_ns);
             proposed = await_tokens(client, (uint64_t)(turn_ns - at_ns) / 1000);
         }

@@ -12,9 +12,11 @@
 #include "client_cluster.h"
 #include "client_health.h"
 #include "conclave_addresses.h"
+#include "conclave_window.h"
 #include "conclave_write_rate.h"
 #include "kv_ask.h"
 #include "kv_clock.h"
+#include "kv_entry.h"
 #include "node.h"
 #include "raft.h"
 #include "shard.h"
@@ -237,6 +239,24 @@ static enum proposed await_own_reads(const struct kv_command reads[],
     return PROPOSED_OK;
 }
 
+static bool is_elsewhere(const struct kv_command *command)
+{
+    uint32_t named = shards_of(command);
+
+    return named != 0 && shards[__builtin_ctz(named)].phase != SHARD_SERVING;
+}
+
+/* A leader without room still redirects the writes of other groups. */
+static bool lacks_room_for(const struct kv_command commands[], uint32_t count)
+{
+    if (!kv_lacks_room())
+        return false;
+    for (uint32_t i = 0; i < count; i++)
+        if (!is_elsewhere(&commands[i]))
+            return true;
+    return false;
+}
+
 enum proposed await_own_shards(const struct kv_command commands[],
                                uint32_t count, struct buf *answers)
 {
@@ -244,6 +264,8 @@ enum proposed await_own_shards(const struct kv_command commands[],
         return PROPOSED_NOT_LEADER;
     if (kv_is_read(commands, count))
         return await_own_reads(commands, count, answers);
+    if (lacks_room_for(commands, count))
+        return PROPOSED_BUSY;
     if (!shard_is_upgraded()) {
         /* The older rules would charge such a write to its first shard only. */
         bool needs_upgrade = spans_shards(commands, count);
@@ -255,7 +277,13 @@ enum proposed await_own_shards(const struct kv_command commands[],
         if (needs_upgrade && !shard_is_upgraded())
             return PROPOSED_NOT_LEADER;
     }
-    return await_shard_kv(commands, count, answers);
+    struct conclave_window_slot slot;
+    enum proposed proposed = await_conclave_window(
+        &slot, conclave_entry_bytes(commands, count));
+    if (proposed == PROPOSED_OK)
+        proposed = await_shard_kv(commands, count, answers);
+    conclave_window_leave(&slot, proposed);
+    return proposed;
 }
 
 static enum proposed await_with_deadline(const struct kv_command commands[],
@@ -267,13 +295,6 @@ static enum proposed await_with_deadline(const struct kv_command commands[],
     enum proposed proposed = await_own_shards(commands, count, answers);
     return shard_deadline_close(&deadline, proposed,
                                 !kv_is_read(commands, count));
-}
-
-static bool is_elsewhere(const struct kv_command *command)
-{
-    uint32_t named = shards_of(command);
-
-    return named != 0 && shards[__builtin_ctz(named)].phase != SHARD_SERVING;
 }
 
 void shard_route_start(void)

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 
 #include "app.h"
+#include "conclave_write_rate.h"
+#include "disk_room.h"
 #include "kv_ask.h"
 #include "kv_entry.h"
 #include "node.h"
@@ -236,6 +238,43 @@ static enum proposed await_together(const struct kv_command commands[],
         may_commit && !kv_is_read(commands, count));
 }
 
+/* ---- Full disks ---------------------------------------------------------- */
+
+static enum proposed (*await_serve_with_room)(struct bytes entry,
+                                              struct buf *answer);
+
+static bool is_new_write(struct bytes entry)
+{
+    struct txn_request request;
+
+    if (!get_txn_request(entry, &request) || request.step.act != TXN_PREPARE ||
+        shards[request.step.shard].phase != SHARD_SERVING ||
+        txn_is_prepared(&request.step))
+        return false;
+    struct wire_in in = wire_in(request.step.commands);
+    while (in.left > 0 && !in.bad) {
+        struct kv_command command = get_kv_command(&in);
+        if (conclave_rate_counts(&command))
+            return true;
+    }
+    return false;
+}
+
+/* The space that is left is for reads, and for transactions that have started. */
+static enum proposed await_serve_or_refuse(struct bytes entry,
+                                           struct buf *answer)
+{
+    if (raft.role != LEADER || !disk_is_low() || !is_new_write(entry))
+        return await_serve_with_room(entry, answer);
+    put_u8(answer, true); /* the shard is here */
+    put_vote(answer, VOTE_REFUSED);
+    put_kv_answer(answer, &(struct kv_answer){.kind = KV_SHARD_FULL,
+                                              .number = CONCLAVE_DISK_IS_FULL});
+    return PROPOSED_OK;
+}
+
+/* ---- Registering --------------------------------------------------------- */
+
 static bool is_valid_entry(struct bytes entry)
 {
     struct txn_request request;
@@ -249,6 +288,8 @@ static bool is_valid_entry(struct bytes entry)
 void txn_front_start(void)
 {
     shard_accepts_entry = is_valid_entry;
+    await_serve_with_room = await_serve_shard_entry;
+    await_serve_shard_entry = await_serve_or_refuse;
     kv_below.add_guard = NULL; /* a transaction is atomic */
     kv_below.await = await_unlocked;
     kv_below.await_together = await_together;

@@ -10,6 +10,8 @@
  * Those behind it are not executed either: a client's commands take effect in
  * their order.
  */
+#include "conclave_watch.h"
+#include "kv_ask.h"
 #include "shard.h"
 #include "sharding_app.h"
 #include "txn_app.h"
@@ -18,6 +20,20 @@
 #include "txn_room.h"
 
 /* ---- Steps of transactions ----------------------------------------------- */
+
+/* Registers the missing keys that the transaction of a WATCH has read. */
+static void register_watched_keys(const struct txn_entry *prepare)
+{
+    struct wire_in in = wire_in(prepare->commands);
+
+    while (in.left > 0 && !in.bad) {
+        struct kv_command command = get_kv_command(&in);
+        uint64_t token = conclave_watch_token(&command);
+
+        if (command.op == KV_GET && token != 0 && !pair_find(command.keys[0]))
+            conclave_watch_add(command.keys[0], token);
+    }
+}
 
 static void vote_on(const struct txn_request *request, struct buf *answer)
 {
@@ -30,6 +46,8 @@ static void vote_on(const struct txn_request *request, struct buf *answer)
     enum vote vote = get_vote(&in);
     txn_lane_end_vote(request, vote);
     txn_status_note_vote(step, vote);
+    if (conclave_is_operated() && vote == VOTE_YES && txn_is_prepared(step))
+        register_watched_keys(step);
 }
 
 static void end(const struct txn_entry *step, struct buf *answer)
@@ -112,6 +130,26 @@ static void apply_commands(uint64_t index, struct bytes entry,
 
 /* ---- The machine --------------------------------------------------------- */
 
+/* Keys of the shard may have been created and removed in another group. */
+static bool is_install(struct bytes entry)
+{
+    struct shard_step step;
+
+    return shard_read_step(entry, &step) && step.act == SHARD_INSTALL;
+}
+
+static struct conclave_entry_view view_entry(struct bytes entry)
+{
+    struct txn_request request;
+
+    if (get_txn_request(entry, &request))
+        return (struct conclave_entry_view){.commands = request.step.commands,
+                                            .is_atomic = true};
+    if (is_install(entry))
+        return (struct conclave_entry_view){.may_create_any = true};
+    return conclave_view_commands(entry);
+}
+
 /* machine.h: an entry takes effect. It never waits. */
 static void await_apply(uint64_t index, struct bytes entry, struct buf *result)
 {
@@ -122,6 +160,8 @@ static void await_apply(uint64_t index, struct bytes entry, struct buf *result)
         buf_clear(&unread);
         result = &unread;
     }
+    if (is_install(entry))
+        conclave_watch_remove_all();
     if (get_txn_entry(entry, &request.step) && get_txn_request(entry, &request))
         take_step(&request, result);
     else if (entry.len > 0 && !txn_room_defers(entry, result))
@@ -132,6 +172,7 @@ const struct machine *txn_machine(void)
 {
     static struct machine machine;
 
+    conclave_view_entry = view_entry;
     /* Its snapshots hold locks, too: shard_locks.h. */
     machine = shard_machine;
     machine.await_apply = await_apply;

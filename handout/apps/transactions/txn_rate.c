@@ -12,7 +12,8 @@
 #include "txn_app.h"
 
 /* The request is a KV_EXISTS of this key, which a node without `write_rate` answers
- * without harm. Its amount is the tokens, and its version the longest wait in microseconds.
+ * without harm. Its amount is the tokens, and its version the longest wait for the first
+ * of them, in microseconds.
  * The answer is the wait, or REFUSED_WAIT. */
 #define RATE_KEY     "kit-write-rate"
 #define REFUSED_WAIT (-1)
@@ -103,13 +104,6 @@ static int count_by_group(const struct kv_list *list,
     return groups;
 }
 
-/* When the first of so many tokens must be free, for the last to meet a deadline. */
-static uint64_t first_token_by_us(uint32_t tokens, uint64_t deadline_us)
-{
-    return deadline_us -
-           (tokens - 1) * UINT64_C(1000000) / node_config()->write_rate;
-}
-
 static enum proposed await_groups(const struct kv_list *list,
                                   uint64_t deadline_us, uint64_t *wait_us)
 {
@@ -127,9 +121,7 @@ static enum proposed await_groups(const struct kv_list *list,
      * other groups' tokens. */
     for (int group = 1; group <= MAX_NODES && has_several; group++)
         if (tokens[group] > 0 && proposed == PROPOSED_OK)
-            proposed = await_reserve(
-                group, 0, first_token_by_us(tokens[group], deadline_us),
-                &start_us);
+            proposed = await_reserve(group, 0, deadline_us, &start_us);
     for (int group = 1; group <= MAX_NODES; group++)
         if (tokens[group] > 0 && proposed == PROPOSED_OK)
             proposed = await_reserve(group, tokens[group], deadline_us,

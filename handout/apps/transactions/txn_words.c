@@ -17,7 +17,7 @@
  *     TXN STORED key                          this node's copy, even if locked
  *
  * The steps go to whichever group has the shard. Tests play dead coordinators
- * with them.
+ * with them, and a deployed store refuses them.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -40,6 +40,8 @@ static bool read_step(struct client_request *request, struct txn_entry *step)
 {
     uint64_t shard;
 
+    if (!conclave_check_test_step(request))
+        return false;
     if (word_to_uint(request->argv[2], &shard) == OK && shard < SHARDS &&
         word_to_uint(request->argv[3], &step->stamp.counter) == OK &&
         word_to_uint(request->argv[4], &step->stamp.writer) == OK) {

@@ -10,7 +10,7 @@ FORMAT = 2
 _HEAD_BYTES = 13  # format, time, number of commands
 _OPS = {1: "GET", 2: "MGET", 3: "EXISTS", 4: "TTL", 5: "DBSIZE", 16: "SET",
         17: "DEL", 18: "INCRBY", 19: "APPEND", 20: "CAS", 21: "EXPIRE",
-        22: "CHECK", 32: "a new session", 33: "a timestamp"}
+        22: "CHECK", 32: "a new session", 33: "a timestamp", 34: "FLUSHALL"}
 # The fields that a command may have, in their order, each by its bit.
 _FIELDS = [(1, "session", "u64"), (1, "sequence", "u64"),
            (2, "expires_in_ms", "u64"), (4, "version", "u64"),

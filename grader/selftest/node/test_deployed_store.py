@@ -1,0 +1,154 @@
+"""What a store that an operator has started does without being told to."""
+
+import asyncio
+import unittest
+
+from conclave import Method, RespError, test
+from conclave.common.resp import encode_command
+from conclave.language.seat import sit
+from sim_world import holds
+
+SLOW = 4
+PATIENT = {"heartbeat_ms": 200, "election_min_ms": 1000,
+           "election_max_ms": 2000, "rpc_timeout_ms": 190, "pre_vote": 0}
+
+
+async def deploy(c):
+    c.proxy.order("deploy")
+    await c.start()
+
+
+def expect_error(c, reply, text):
+    c.check(isinstance(reply, RespError) and text in reply, expected=text,
+            observed=repr(reply))
+
+
+@test("Test steps are refused", points=1, nodes=1, start=False)
+async def refuses_steps(c):
+    """Each command could destroy the key's shard, or split a transaction."""
+    await deploy(c)
+    kv = c.kv.client()
+    await kv.run("SET", "a", 1)
+    for words in (("SHARD", "FREEZE", 15, 9), ("SHARD", "DELETE", 15, 9),
+                  ("SHARD", "INSTALL", 15, 9, ""), ("SHARD", "AGAIN", "x"),
+                  ("TXN", "PREPARE", 15, 1, 7, 15, "DEL", "a"),
+                  ("TXN", "END", 15, 1, 7, "COMMIT"),
+                  ("TXN", "FORGET", 15, 1, 7)):
+        expect_error(c, await c.cmd(1, *words), "only in tests")
+    value = await kv.run("GET", "a")
+    c.check(value == b"1", expected="the key stays", observed=repr(value))
+
+
+@test("Reads need a majority", points=1, nodes=3, start=False, config=PATIENT)
+async def uses_no_lease(c):
+    """The leader is cut off while its lease holds."""
+    await deploy(c)
+    leader, _ = await c.wait_for_leader()
+    await c.cmd(leader, "SET", "a", 1)
+    await c.isolate(leader)
+    read = asyncio.ensure_future(c.cmd(leader, "GET", "a"))
+    await c.sleep(300)
+    c.check(not read.done(), expected="the read waits", observed="a reply")
+    await c.heal()
+    await read
+
+
+@test("A full disk stops only writes", points=1, nodes=1, start=False,
+      config={"min_room_mb": 64})
+async def keeps_reading(c):
+    """The disk has less than min_room_mb."""
+    await deploy(c)
+    await c.kv.client().run("MSET", "a", 1, "{a}b", 2)
+    await c.disk.set(1, room=60 << 20)
+    await c.sleep(1100)
+    for words in ("SET", "a", 3), ("MSET", "a", 3, "{a}b", 3):
+        expect_error(c, await c.cmd(1, *words), "MISCONF")
+    values = await c.cmd(1, "MGET", "a", "{a}b", "c")
+    c.check(values == [b"1", b"2", None], "the old values", repr(values))
+
+
+class Link:
+    """Plays the follower behind a link that carries one frame at a time."""
+
+    def __init__(self, c, seat, delay_ms):
+        self.c, self.seat, self.delay_ms = c, seat, delay_ms
+        self.bytes_per_ms = 1e6
+        self.free_ms = self.longest_ms = 0
+        self.tasks = []
+
+    async def serve(self):
+        while True:
+            frame = await self.seat.asked()
+            if frame.method == Method.REQUEST_VOTE:
+                await self.seat.asked_on.reply(
+                    frame, term=frame.msg["term"], granted=True)
+            elif frame.method == Method.APPEND_ENTRIES:
+                self.tasks.append(asyncio.ensure_future(self.carry(frame)))
+
+    async def carry(self, frame):
+        message, now_ms = frame.msg, self.c.now_ms()
+        size = 64 + sum(12 + len(data) for _, data in message["entries"])
+        self.free_ms = max(self.free_ms, now_ms) + size / self.bytes_per_ms
+        self.longest_ms = max(self.longest_ms, self.free_ms - now_ms)
+        await self.c.sleep(self.free_ms - now_ms + self.delay_ms)
+        await self.seat.asked_on.reply(
+            frame, term=message["term"], success=True,
+            match_index=message["prev_log_index"] + len(message["entries"]))
+
+
+async def flood(c, commands, clients):
+    """Returns the kB/s at which pipelining clients write."""
+    async def write():
+        client = await c.client(1)
+        await client.send(b"".join(commands))
+        replies = [await client.reply() for _ in commands]
+        c.check(set(replies) == {b"OK"}, "only OK", repr(set(replies)))
+
+    start_ms = c.now_ms()
+    await asyncio.gather(*(write() for _ in range(clients)))
+    return clients * len(b"".join(commands)) / (c.now_ms() - start_ms)
+
+
+def saturated(clients, delay_ms, least_rate):
+    @test("Writes wait for the link", points=1, peers=[2, 3], start=False,
+          config=PATIENT)
+    async def writes_wait(c):
+        """A fast link becomes slow while the store is idle."""
+        await deploy(c)
+        seat, = await sit(c, 2)
+        link = Link(c, seat, delay_ms)
+        link.tasks.append(asyncio.ensure_future(link.serve()))
+        commands = [encode_command("SET", "a", "x" * 1000)] * (400 // clients)
+        try:
+            await c.kv.client().run("SET", "a", 1)
+            fast = await flood(c, commands, clients)
+            await c.sleep(2500)
+            link.bytes_per_ms = 125
+            slow = await flood(c, commands, clients)
+        finally:
+            for task in link.tasks:
+                task.cancel()
+        c.check(link.longest_ms < PATIENT["rpc_timeout_ms"],
+                "a short queue", f"{link.longest_ms} ms")
+        c.check(slow > least_rate and fast > 400, "a busy link",
+                f"{slow} and {fast} kB/s")
+
+    return writes_wait
+
+
+class Deployed(unittest.TestCase):
+    def test_steps_for_tests_are_refused(self):
+        holds(self, "transactions", refuses_steps, [1])
+
+    def test_reads_of_node_membership_use_no_lease(self):
+        holds(self, "membership", uses_no_lease, [1])
+
+    def test_a_full_disk_keeps_reads(self):
+        for lab in "kv", "sharding", "transactions":
+            holds(self, lab, keeps_reading, [1])
+
+    def test_a_slow_link_keeps_a_short_queue(self):
+        holds(self, "kv", saturated(8, 0, 110), [1])
+        holds(self, "kv", saturated(8, 60, 60), [1])
+        holds(self, "kv", saturated(1, 60, 60), [1])
+        holds(self, "sharding", saturated(8, 0, 110), [1])
