@@ -51,6 +51,13 @@ class ExpiringCommands(Commands):
         missing = _NAMES - {form[0] for form in self.forms}
         assert not missing, f"add forms for {missing}"
 
+    def next(self):
+        """Kits differ in whether a transaction takes KEYS."""
+        commands = super().next()
+        if commands[0][0].lower() == b"keys":
+            return [[b"discard"], *commands]
+        return commands
+
     def next_for_session(self):
         """A request for REQ. Most are writes, and many name a time."""
         while True:

@@ -12,6 +12,7 @@
 #include "node.h"
 #include "raft.h"
 #include "rpc.h"
+#include "state.h"
 
 static constexpr uint16_t METHOD_FLUSH = 62;
 static constexpr int GREETING_ATTEMPTS = 100; /* a heartbeat apart */
@@ -42,8 +43,9 @@ static void await_apply(uint64_t index, struct bytes entry, struct buf *result)
         inner_machine->await_apply(index, entry, result);
         return;
     }
-    conclave_pairs_flush();
     pairs_advance(stamp_ms);
+    last_version += pairs_count(); /* as KV_DEL counts */
+    conclave_pairs_flush();
     if (conclave_pairs_free_some(FREED_PER_UPCALL))
         co_spawn("free flushed keys", free_flushed_pairs, nullptr);
 }
