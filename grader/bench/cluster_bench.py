@@ -6,6 +6,7 @@ For benchmarks and self-tests: no proxy between the nodes, no record, nobody who
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import pathlib
 import socket
@@ -13,7 +14,7 @@ import subprocess
 import sys
 import time
 from dataclasses import dataclass
-from typing import Any, Dict, Iterator, List, Sequence, Tuple
+from typing import Any, Dict, Iterable, Iterator, List, Sequence, Tuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
@@ -51,6 +52,32 @@ def started(*command: object, log: str = os.devnull) \
         process.kill()
         process.wait()
         process.stdout.close()
+
+
+@functools.cache
+def _has_init(program: str) -> bool:
+    """Kits up to 1.23 have no --init, and need none."""
+    return "--init" in subprocess.run([program, "--help"], text=True,
+                                      capture_output=True).stdout
+
+
+def initialize(program: object, config: pathlib.Path, node: int,
+               data: pathlib.Path) -> None:
+    """Runs the command that precedes the first start of a store's voter."""
+    if not _has_init(str(program)):
+        return
+    done = subprocess.run(
+        [str(program), "--config", config, "--id", str(node), "--data", data,
+         "--init"], text=True, capture_output=True, timeout=LIMIT_S)
+    if done.returncode:
+        raise SystemExit(f"{program} did not start: {done.stderr}")
+
+
+def is_refilling(note: bytes) -> bool:
+    """Whether a .history says that its node has yet to catch up
+    (handout/runtime/conclave_note.h)."""
+    return note.startswith((b"initialized\n", b"copied\n")) or (
+        not any(note[32:40]) and any(note[40:48]))
 
 
 class Connection:
@@ -107,10 +134,36 @@ class Launcher:
     def __init__(self, where: pathlib.Path):
         self.where = where
         self.processes: Dict[int, subprocess.Popen] = {}
+        self._initialized: set[int] = set()
         self._stack = contextlib.ExitStack()
 
     def __exit__(self, *unused: object) -> None:
         self._stack.close()
+
+    def initialize(self, node: int, config: str, program: object) -> None:
+        initialize(program, self.where / config, node, self.where / str(node))
+
+    def initialize_if_new(self, node: int, config: str,
+                          program: object) -> None:
+        """A node that has run before, and has lost its disk, gets no --init."""
+        if node not in self._initialized \
+                and not (self.where / str(node)).exists():
+            self.initialize(node, config, program)
+        self._initialized.add(node)
+
+    def is_refilling(self, node: int) -> bool:
+        note = self.where / str(node) / ".history"
+        return note.exists() and is_refilling(note.read_bytes())
+
+    def wait_until_founded(self, nodes: Iterable[int]) -> None:
+        """Until a voter has caught up, it counts as a lost one."""
+        give_up = time.monotonic() + LIMIT_S
+        for node in nodes:
+            while self.is_refilling(node):
+                if time.monotonic() > give_up:
+                    raise SystemExit(f"node {node} did not catch up; see "
+                                     + self.log(node))
+                time.sleep(0.01)
 
     def launch(self, node: int, config: str, *command: object) -> None:
         self.processes[node] = self._stack.enter_context(started(
@@ -151,14 +204,19 @@ class Cluster(Launcher):
         (where / "cluster.conf").write_text("\n".join(lines) + "\n")
 
     def __enter__(self) -> "Cluster":
+        """Founds a new cluster, unless a node has a directory."""
+        if not any((self.where / str(node)).exists() for node in self.clients):
+            self._initialized.clear()
         for node in self.clients:
             self.start(node)
         if self.has_leader:
             self.leader()
+            self.wait_until_founded(self.clients)
         return self
 
     def start(self, node: int) -> None:
         """Starts a node, again perhaps, on the folder that it has."""
+        self.initialize_if_new(node, "cluster.conf", self.binary)
         self.launch(node, "cluster.conf", *self.under, self.binary)
 
     def leader(self) -> int:

@@ -23,7 +23,7 @@ from dataclasses import dataclass
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from bench.cluster_bench import info, started  # noqa: E402
+from bench.cluster_bench import Launcher, info  # noqa: E402
 from conclave.common import ports  # noqa: E402
 from conclave.common.resp import encode_command  # noqa: E402
 
@@ -167,10 +167,11 @@ async def run(binary: pathlib.Path, delay_ms: int, seconds: float) -> None:
                        f"client={ports.address(clients[node])} "
                        f"group={(node - 1) // GROUP_SIZE + 1}\n")
         (where / "cluster.conf").write_text(config)
+        launcher = Launcher(where)
+        stack.callback(launcher.__exit__)
         for node in NODES:
-            stack.enter_context(started(
-                binary, "--config", where / "cluster.conf", "--id", node,
-                "--data", where / str(node)))
+            launcher.initialize(node, "cluster.conf", binary)
+            launcher.launch(node, "cluster.conf", binary)
         leaders = await find_leaders(clients)
         await spread_shards(leaders[0])
         relays.delay_s = delay_ms / 1000

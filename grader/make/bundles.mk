@@ -23,16 +23,18 @@ $(call bundle,handout/runtime/config,backup_file config config_check config_node
     config_parser config_suggest)
 $(call bundle,handout/runtime/services,disk disk_room log outcome word)
 $(call bundle,handout/raft/machine,machine members raft_msg)
-$(call bundle,handout/clients/requests,client_batch client_table resp)
-$(call bundle,handout/clients/commands,client_cluster client_commands client_health \
-    client_info client_open client_refuse resp_line resp_match)
-$(call bundle,handout/clients/reports,client_profile client_sentinel)
+# Lab code may call resp*, but not client*. `sim check` tells them by the object's name.
+$(call bundle,handout/clients/client_requests,client_batch client_table)
+$(call bundle,handout/clients/client_replies,client_cluster client_commands client_health \
+    client_info client_open client_refuse)
+$(call bundle,handout/clients/client_reports,client_profile client_sentinel client_wait)
+$(call bundle,handout/clients/resp_text,resp_line resp_match)
 $(call bundle,handout/node/boot,boot_compare boot_handover boot_record boot_refusal \
-    boot_samples boot_voters)
+    boot_samples boot_voters boot_wait)
 $(call bundle,handout/uv/devices,clock disk_file disk_guard keepalive peers)
 $(call bundle,handout/uv/start,acts address belong conclave_bound conclave_moves \
-    conclave_slowness conclave_writer dial disk_names forecast greet lookup manifest pace \
-    read_config)
+    conclave_slowness conclave_start conclave_writer dial disk_names forecast greet lookup \
+    manifest pace read_config)
 $(call bundle,handout/uv/backup,preface tool_backup tool_files watch)
 $(call bundle,handout/uv/restore,tool_restore trace)
 $(call bundle,handout/apps/rpc/app,rpc_app rpc_commands rpc_frames rpc_group rpc_pace \

@@ -16,6 +16,7 @@
 #include "client_commands.h"
 #include "client_health.h"
 #include "conclave_addresses.h"
+#include "conclave_wait.h"
 #include "node.h"
 
 /* ---- Addresses and slots --------------------------------------------------- */
@@ -351,7 +352,9 @@ static void put_service(struct client_request *request)
     int count = client_ranges(ranges, CLIENT_MAX_RANGES);
 
     if (count == 0) {
-        resp_error(request->reply, "CLUSTERDOWN no leader is known; try again");
+        resp_error(request->reply,
+                   "CLUSTERDOWN no leader is known; try again%s",
+                   conclave_describe_wait(": "));
         return;
     }
     if (word_is(request->argv[1], "NODES")) {

@@ -18,6 +18,7 @@
 #include "client_commands.h"
 #include "client_health.h"
 #include "co.h"
+#include "conclave_wait.h"
 #include "node.h"
 
 #define MAX_SECTIONS 12
@@ -207,6 +208,7 @@ static void put_raft(struct buf *out)
     client_put_line(out, "commit:%" PRIu64 "\r\n", app.commit_index);
     client_put_line(out, "applied:%" PRIu64 "\r\n", app.last_applied);
     client_put_line(out, "nodes:%d\r\n", node_config()->node_count);
+    conclave_put_wait_fields(out);
 }
 
 static void put_cluster(struct buf *out)

@@ -6,6 +6,7 @@
 #include "boot_compare.h"
 #include "boot_health.h"
 #include "boot_voters.h"
+#include "boot_wait.h"
 #include "co.h"
 #include "conclave_addresses.h"
 #include "conclave_admission.h"
@@ -316,9 +317,11 @@ void boot_history_start(void)
     await_prevote = raft.await_prevote;
     raft.await_prevote = await_candidacy;
     rpc_handle(METHOD_HISTORY, await_serve_history, NULL);
-    if (conclave_is_deployed())
+    if (conclave_is_deployed()) {
         co_spawn("record commits", watch_commits, NULL);
-    else
+        conclave_wait_start();
+    } else {
         rpc_intercept_server(await_serving, NULL);
+    }
     co_spawn("follow the leader's history", follow, NULL);
 }

@@ -14,8 +14,8 @@
  *                                      it has as much again; its leader begins the
  *                                      next term, and sends it everything
  *
- * A restart of the leader erases that memory, so a deployed node with a new disk also
- * keeps the rules of conclave_refill.h.
+ * A restart of the leader erases that memory, so a deployed node with a new disk or on a
+ * copy also keeps the rules of conclave_refill.h.
  */
 #ifndef CONCLAVE_RECALL_H
 #define CONCLAVE_RECALL_H

@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "conclave_note.h"
 #include "conclave_record.h"
 #include "node.h"
 #include "raft.h"
@@ -19,6 +20,11 @@ enum mark {
     MARK_LOST_INDEX,
     MARKS
 };
+
+/* The refill index also says why the refill began. To earlier kits, these are all alike. */
+#define REFILL_EMPTY       UINT64_MAX
+#define REFILL_INITIALIZED (UINT64_MAX - 1)
+#define REFILL_COPIED      (UINT64_MAX - 2)
 
 struct leadership {
     uint64_t term;
@@ -179,21 +185,39 @@ static bool raise_mark(enum mark mark, uint64_t index)
     return true;
 }
 
+/* The note is a hidden file, so it may outlive a deleted log. */
+static void forget_log(void)
+{
+    bool is_initialized = marks[MARK_REFILL_INDEX] == REFILL_INITIALIZED;
+
+    leadership_count = 0;
+    memset(marks, 0, sizeof marks);
+    if (is_initialized)
+        marks[MARK_REFILL_INDEX] = REFILL_INITIALIZED;
+}
+
 void history_load(void)
 {
-    static uint8_t note[(MARKS + MAX_LEADERSHIPS) * LEADERSHIP_BYTES + 8];
-    size_t len = node_read_note(note, sizeof note);
-    struct wire_in in = wire_in(bytes_of(note, len));
-    struct bytes list = get_bytes(&in, len < 8 ? 0 : len - 8);
+    static uint8_t buffer[CONCLAVE_MAX_NOTE_BYTES];
+    size_t len = node_read_note(buffer, sizeof buffer);
+    struct bytes note = bytes_of(buffer, len);
+    bool is_copy = conclave_take_line(&note, CONCLAVE_COPY_LINE);
+    bool is_initialized = conclave_take_line(&note, CONCLAVE_INIT_LINE);
+    struct wire_in in = wire_in(note);
+    struct bytes list = get_bytes(&in, note.len < 8 ? 0 : note.len - 8);
 
-    /* The note is a hidden file, so it may outlive a deleted log: reset it. */
-    if (len > 0 && store_term() == 0 && store_last_index() == 0) {
-        save(conclave_write_note_first);
-        return;
-    }
     if (get_u64(&in) == bytes_hash(0, list) && wire_end(&in) == OK) {
         load_marks(list);
         add_leaderships(list);
+    }
+    /* A copy of an unfinished refill continues that one. */
+    if (is_initialized)
+        marks[MARK_REFILL_INDEX] = REFILL_INITIALIZED;
+    else if (is_copy && store_last_index() > 0 && !conclave_is_refilling())
+        marks[MARK_REFILL_INDEX] = REFILL_COPIED;
+    if (len > 0 && store_term() == 0 && store_last_index() == 0) {
+        forget_log();
+        save(conclave_write_note_first);
     }
     if (raise_mark(MARK_LOST_INDEX, last_unrecorded_index()))
         save(node_write_note);
@@ -258,11 +282,25 @@ void conclave_note_commit(void)
 
 void conclave_note_refill(bool is_refilling)
 {
-    marks[MARK_REFILL_INDEX] = is_refilling ? UINT64_MAX : 0;
+    if (!is_refilling)
+        marks[MARK_REFILL_INDEX] = 0;
+    else if (marks[MARK_REFILL_INDEX] < REFILL_COPIED)
+        marks[MARK_REFILL_INDEX] = REFILL_EMPTY;
     save(conclave_write_note_first);
 }
 
 bool conclave_is_refilling(void)
 {
     return store_last_index() < marks[MARK_REFILL_INDEX];
+}
+
+bool conclave_is_on_copy(void)
+{
+    return marks[MARK_REFILL_INDEX] == REFILL_COPIED;
+}
+
+bool conclave_may_found(void)
+{
+    return marks[MARK_REFILL_INDEX] == REFILL_INITIALIZED ||
+           conclave_is_on_copy() || !conclave_is_store();
 }

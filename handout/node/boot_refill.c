@@ -1,8 +1,6 @@
 /*
  * boot_refill.c - see conclave_refill.h.
  */
-#include <stdio.h>
-
 #include "co.h"
 #include "conclave_addresses.h"
 #include "conclave_refill.h"
@@ -14,8 +12,8 @@
 struct report {
     bool
         has_verdict; /* it agrees with this node, and has stated the following */
-    bool has_data;   /* it has entered a term, and is not refilling */
-    bool has_entries;
+    bool has_data;   /* it has entries, and is not refilling */
+    bool may_found;
     uint64_t term;        /* the latest */
     uint64_t lowest_term; /* it has stood for no later one before this start */
     uint64_t led_term;    /* the latest that it has led */
@@ -32,7 +30,6 @@ struct report {
 
 static struct report reports[MAX_NODES]; /* by id */
 static bool is_refilling;
-static uint64_t started_us;
 
 static uint32_t bit(int id)
 {
@@ -59,8 +56,8 @@ void conclave_refill_note_verdict(int peer,
         report->led_index = verdict->last_index;
     }
     report->has_verdict = true;
-    report->has_data = verdict->term > 0 && !verdict->is_refilling;
-    report->has_entries = verdict->last_index > 0;
+    report->has_data = verdict->last_index > 0 && !verdict->is_refilling;
+    report->may_found = verdict->may_found;
     report->term = verdict->term;
     report->voters = verdict->voter_ids;
     report->is_unverifiable = verdict->voter_ids == 0 &&
@@ -69,6 +66,9 @@ void conclave_refill_note_verdict(int peer,
 
 void conclave_refill_note_log(int peer, const struct history_summary *summary)
 {
+    if (summary->last_index ==
+        0) /* It may have lost its disk since the verdict. */
+        reports[peer].has_data = false;
     reports[peer].has_log_end = true;
     reports[peer].last_term = summary->last_term;
     reports[peer].last_index = summary->last_index;
@@ -80,54 +80,39 @@ static uint32_t voters_of(int id)
     return reports[id].voters != 0 ? reports[id].voters : members_voters();
 }
 
-/* Names each voter that this node waits for once, unless they may still be connecting. */
-static void explain_wait(uint32_t missing)
+uint32_t conclave_placed_nodes(void)
 {
-    static uint32_t explained;
-    char ids[MAX_NODES * sizeof ", 15"] = "";
-    size_t len = 0;
+    const struct config *config = node_config();
+    uint32_t placed = 0;
 
-    if ((missing & ~explained) == 0 ||
-        node_now_us() - started_us <
-            UINT64_C(1000) * node_config()->election_max_ms)
-        return;
-    explained |= missing;
-    for (int id = 0; id < MAX_NODES; id++)
-        if (members_has(missing, id))
-            len += (size_t)snprintf(ids + len, sizeof ids - len, "%s%d",
-                                    len > 0 ? ", " : "", id);
-    LOG("history",
-        "this node started without data, so it waits for node%s %s, which may "
-        "hold acknowledged writes that the others lack; see \"Lost disks\" in "
-        "docs/running.md",
-        members_count(missing) == 1 ? "" : "s", ids);
+    for (int i = 0; i < config->node_count; i++)
+        if (!conclave_is_vacant(&config->nodes[i]))
+            placed |= bit(config->nodes[i].id);
+    return placed;
 }
 
-static void end_refill(void)
+/* If a majority of the voters is known to be without data, those voters; otherwise 0. */
+static uint32_t empty_majority(uint32_t voters)
 {
-    is_refilling = false;
-    conclave_note_refill(false);
+    uint32_t empty = bit(node_id());
+
+    for (int id = 0; id < MAX_NODES; id++)
+        if (reports[id].has_verdict && !reports[id].has_data)
+            empty |= bit(id);
+    empty &= voters;
+    return members_count(empty) < majority(members_count(voters)) ? 0 : empty;
+}
+
+static bool may_all_found(uint32_t nodes)
+{
+    for (int id = 0; id < MAX_NODES; id++)
+        if (members_has(nodes, id) &&
+            !(id == node_id() ? conclave_may_found() : reports[id].may_found))
+            return false;
+    return true;
 }
 
 /* ---- Candidates ---------------------------------------------------------- */
-
-/* A peer that was first met in a later term has seen an election before this start. Its
- * winner may have committed entries with this node's lost disk. */
-static bool is_founding(const struct request_vote *args)
-{
-    uint32_t voters = members_voters();
-    uint32_t unused = bit(node_id());
-
-    if (args->last_log_index > 0 || store_last_index() > 0)
-        return false;
-    for (int id = 0; id < MAX_NODES; id++) {
-        if (reports[id].has_entries)
-            return false;
-        if (reports[id].has_verdict && reports[id].lowest_term == 0)
-            unused |= bit(id);
-    }
-    return members_count(unused & voters) >= majority(members_count(voters));
-}
 
 /* Section 5.4.1. */
 static bool is_behind(const struct request_vote *args,
@@ -140,31 +125,28 @@ static bool is_behind(const struct request_vote *args,
 
 bool conclave_refill_may_support(int candidate, const struct request_vote *args)
 {
-    if (!is_refilling || is_founding(args))
+    if (!is_refilling)
         return true;
-    uint32_t others = voters_of(candidate) & ~bit(node_id());
-    uint32_t silent = 0;
-    uint32_t ahead = 0;
-    bool has_seen_term = false;
+    uint32_t needed = voters_of(candidate);
+    uint32_t empty = empty_majority(needed);
 
+    /* The voters may have changed, so any node may hold the latest writes. */
+    if (empty != 0)
+        needed |= conclave_placed_nodes();
     for (int id = 0; id < MAX_NODES; id++) {
-        if (!members_has(others, id))
+        const struct report *report = &reports[id];
+
+        if (id == node_id() || !members_has(needed, id))
             continue;
-        if (!reports[id].has_verdict || !reports[id].has_log_end)
-            silent |= bit(id);
-        else if (id != candidate && is_behind(args, &reports[id]))
-            ahead |= bit(id);
-        has_seen_term |= reports[id].term > 0;
+        if (!report->has_verdict || !report->has_log_end ||
+            (id != candidate && is_behind(args, report)))
+            return false;
     }
-    if (has_seen_term)
-        explain_wait(silent != 0 ? silent : ahead);
-    return silent == 0 && ahead == 0;
+    return may_all_found(empty);
 }
 
 bool conclave_refill_admit_vote(int candidate, const struct request_vote *args)
 {
-    if (is_refilling && is_founding(args))
-        end_refill();
     if (!is_refilling)
         return true;
     /* The lost disk may have held a vote for that peer. */
@@ -203,10 +185,8 @@ bool conclave_refill_may_follow(int leader, uint64_t term)
     /* No leader counts the acknowledgements of a spare. */
     if (!is_refilling || !members_has(voters_of(leader), node_id()))
         return true;
-    uint32_t missing = missing_witnesses(leader, term);
-
-    explain_wait(missing);
-    return missing == 0;
+    return missing_witnesses(leader, term) == 0 &&
+           may_all_found(empty_majority(voters_of(leader)));
 }
 
 /* The leader may still count what the lost disk acknowledged, so this node needs all of
@@ -233,7 +213,9 @@ static void watch_refill(void *arg)
     while (is_refilling && (outcome == OK || outcome == TIMED_OUT)) {
         if (has_caught_up() && await_store_sync() == OK) {
             LOG("history", "this node has caught up with its leader");
-            end_refill();
+            is_refilling = false;
+            conclave_note_refill(false);
+            conclave_report_accepted(); /* It may have applied no entry. */
             return;
         }
         outcome = await_cond_for(&raft.progress, node_config()->heartbeat_ms);
@@ -243,11 +225,9 @@ static void watch_refill(void *arg)
 void conclave_refill_start(void)
 {
     is_refilling = conclave_is_deployed() &&
-                   (conclave_is_refilling() ||
-                    (store_term() == 0 && store_last_index() == 0));
+                   (conclave_is_refilling() || store_last_index() == 0);
     if (!is_refilling)
         return;
-    started_us = node_now_us();
     conclave_note_refill(true);
     co_spawn("refill", watch_refill, NULL);
 }

@@ -82,4 +82,11 @@ uint64_t conclave_known_commit(void);
 void conclave_note_refill(bool is_refilling);
 bool conclave_is_refilling(void);
 
+/* Whether the refill began on a copy of a directory that had caught up. */
+bool conclave_is_on_copy(void);
+
+/* Whether this refilling node may be part of a refilling majority: it began after --init, or
+ * on such a copy. Only the store needs that, and not the programs of earlier labs. */
+bool conclave_may_found(void);
+
 #endif

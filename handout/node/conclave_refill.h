@@ -1,24 +1,25 @@
 /*
- * conclave_refill.h - what a deployed node may do after it has started without data.
+ * conclave_refill.h - what a deployed node may do after it has started without its data.
  *
- * Such a node cannot tell a first start from a lost disk. It may have acknowledged entries,
- * voted, and entered terms that it no longer knows of. It is *refilling*, also across
- * restarts, until it has founded a cluster or caught up with a leader. Meanwhile, it relies on
- * what the other voters have reported since this start (boot_compare.h):
+ * A node on an empty or copied directory may have acknowledged entries, voted, and entered terms
+ * that it no longer knows of. It is *refilling*, also across restarts, until it has caught up with
+ * a leader. Meanwhile, it relies on what its peers have reported since this start
+ * (boot_compare.h):
  *
- *     to found    it supports a candidate without entries if no peer has any, and a
- *                 majority, counting itself, has reported term 0
- *     to vote     otherwise, every other voter must have reported, and the candidate's log
- *                 must be behind none of theirs. If only a minority is refilling, the other
- *                 voters can also elect a leader without this node
+ *     to vote     every other voter must have reported, and the candidate's log must be
+ *                 behind none of theirs. If only a minority is refilling, the other voters
+ *                 can also elect a leader without this node
  *     to follow   a leader may have been replaced with this node's lost vote. Every majority
  *                 must therefore contain a voter that has its data and knows no later term,
  *                 or all other voters must know none
  *
- * The invariant: while only a minority of the voters is refilling or still in term 0, no
- * acknowledged write is lost.
+ * If a majority is refilling, the nodes cannot tell a new cluster from lost or unmounted disks.
+ * They then do neither, unless the operator has given each of them --init or a copy. A vote then
+ * also needs the reports of the spares that have addresses.
  *
- * No function here suspends. All of them permit everything unless this node is refilling.
+ * The invariant: no acknowledged write is lost unless the operator has done that to a majority.
+ *
+ * No function here suspends. All checks permit everything unless this node is refilling.
  */
 #ifndef CONCLAVE_NODE_REFILL_H
 #define CONCLAVE_NODE_REFILL_H
@@ -36,11 +37,14 @@ void conclave_refill_note_verdict(int peer,
 /* Records the end of a peer's log, which its own History requests state. */
 void conclave_refill_note_log(int peer, const struct history_summary *summary);
 
+/* The nodes of this group that have addresses. */
+uint32_t conclave_placed_nodes(void);
+
 /* Whether this node may grant a PreVote to a candidate, which may be itself. */
 bool conclave_refill_may_support(int candidate,
                                  const struct request_vote *args);
 
-/* Whether it may give its vote. If that founds a cluster, the refill ends. */
+/* Whether it may give its vote. */
 bool conclave_refill_admit_vote(int candidate, const struct request_vote *args);
 
 /* Whether it may store and acknowledge the entries of a term's leader. */

@@ -17,7 +17,7 @@
 #include "outcome.h"
 #include "wire.h"
 
-/* This node's id, and how often it has been started. */
+/* This node's id, and a 32-bit number that rises with each of its starts. */
 int node_id(void);
 uint64_t node_incarnation(void);
 
@@ -52,7 +52,7 @@ void node_opened(const struct stored *stored);
  * those that the configuration names now. */
 uint32_t node_first_voters(uint32_t voters);
 
-/* Calls the host's `accepted` (host.h), for heartbeat_app.c alone. */
+/* Calls the host's `accepted` (host.h), for heartbeat_app.c and boot_refill.c alone. */
 void conclave_report_accepted(void);
 
 /* Whether this program is the key-value store of lab 5, or builds on it. */

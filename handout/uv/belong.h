@@ -32,11 +32,12 @@
  *        unless this start is accepted.
  *     3  The peer is an old copy: it has the known folder, but lower starts. It exits.
  *
- * The host keeps five one-line files in the data directory, and creates the missing ones.
- * The grader's and the demo's nodes omit .folder and .voters.
+ * The host keeps six one-line files in the data directory, and creates the missing ones.
+ * The grader's and the demo's nodes omit .start, .folder and .voters.
  *
  *     .incarnation  the number of starts. A second number, if present, counts those that
  *                   were not accepted
+ *     .start        see conclave_start.h
  *     .folder       the directory's number
  *     .voters       the first voters, and whether the node is settled: "1 2 3 settled"
  *     .owner        "cluster 7 node 2"

@@ -19,6 +19,7 @@ static const char *const names[CONCLAVE_HOST_FILES] = {
     [CONCLAVE_FILE_SETTINGS] = ".settings",
     [CONCLAVE_FILE_HISTORY] = ".history",
     [CONCLAVE_FILE_STARTS] = ".incarnation",
+    [CONCLAVE_FILE_PLACE] = ".start",
     [CONCLAVE_FILE_VOTERS] = ".voters"};
 
 static enum urgency waiting[CONCLAVE_HOST_FILES];
@@ -65,9 +66,12 @@ static void run_write(uv_work_t *work)
     else if (job.file == CONCLAVE_FILE_HISTORY)
         job.code = write_history();
     else if (job.file == CONCLAVE_FILE_STARTS)
-        job.code = conclave_write_starts(directory_fd, host->incarnation,
+        job.code = conclave_write_starts(directory_fd, host->start_count,
                                          host->unaccepted_starts, job.error,
                                          sizeof job.error);
+    else if (job.file == CONCLAVE_FILE_PLACE)
+        job.code = conclave_record_place(directory_fd, host->start.incarnation,
+                                         job.error, sizeof job.error);
     else
         job.code = folder_note_voters(directory_fd, &job.notes, job.error,
                                       sizeof job.error);

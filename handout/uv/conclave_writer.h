@@ -24,6 +24,7 @@ enum conclave_host_file {
     CONCLAVE_FILE_SETTINGS, /* from host->config */
     CONCLAVE_FILE_HISTORY,  /* from conclave_set_history */
     CONCLAVE_FILE_STARTS,   /* records that this start was accepted */
+    CONCLAVE_FILE_PLACE,    /* records that the directory is no longer a copy */
     CONCLAVE_FILE_VOTERS,   /* from host->notes */
     CONCLAVE_HOST_FILES
 };

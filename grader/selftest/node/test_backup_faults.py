@@ -130,11 +130,13 @@ class MembershipUnderFaults(UnderFaults):
 
 class OldCopies(BackupCluster):
     def diverge(self, has_snapshot, has_notes):
-        """Nodes 1 and 2 return to old copies, and write another history."""
+        """Nodes 1 and 2 return to old copies that they cannot recognize, and
+        write another history."""
         with self.cluster:
             self.ask("SET", "base", 1)
         for node in "12":
-            shutil.copytree(self.where / node, self.where / f"copy-{node}")
+            shutil.copytree(self.where / node, self.where / f"copy-{node}",
+                            ignore=shutil.ignore_patterns(".start"))
         for value in "first", "second":
             self.cluster.clients, clients = {
                 node: port for node, port in self.cluster.clients.items()

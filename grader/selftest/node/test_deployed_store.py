@@ -6,6 +6,7 @@ import unittest
 from conclave import Method, RespError, test
 from conclave.common.resp import encode_command
 from conclave.language.seat import sit
+from deployed_stores import INIT_LINE
 from sim_world import holds
 
 SLOW = 4
@@ -15,6 +16,8 @@ PATIENT = {"heartbeat_ms": 200, "election_min_ms": 1000,
 
 async def deploy(c):
     c.proxy.order("deploy")
+    for node in c.nodes:
+        c.proxy.order("sethistory", node, INIT_LINE.hex())
     await c.start()
 
 

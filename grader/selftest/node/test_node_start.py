@@ -1,13 +1,14 @@
 """How a real node starts: on a folder of its own and no other, and whether or
 not its peers can be found."""
 
+import contextlib
 import pathlib
 import subprocess
 import tempfile
 import time
 import unittest
 
-from cluster_bench import ask, info, started
+from cluster_bench import Launcher, ask, info, initialize, started
 from conclave.common import ports
 from sim_world import real_node
 
@@ -73,6 +74,7 @@ class Start(unittest.TestCase):
         words = [self.node, "--config", self.where / "alone.conf", "--id", 1,
                  "--data", self.where / "data"]
         port = self.block.ports[1]
+        initialize(self.node, words[2], 1, words[-1])
         with started(*words):
             while info(port)["raft_role"] != "leader":
                 time.sleep(0.05)
@@ -84,6 +86,12 @@ class Start(unittest.TestCase):
             self.assertTrue(info(port)["db0"].startswith("keys=10000,"))
 
     def test_a_peer_that_nobody_knows_stops_nobody(self):
+        with contextlib.ExitStack() as stack:
+            for node in 1, 2, 3:
+                words = self.words(node, data=str(node))
+                initialize(self.node, words[2], node, words[-1])
+                stack.enter_context(started(*words))
+            Launcher(self.where).wait_until_founded((1, 2, 3))
         with started(*self.words(1, data="1", three="nowhere.invalid:1")), \
                 started(*self.words(2, data="2", three="nowhere.invalid:1")):
             while not any(info(port)["raft_role"] == "leader" for port in (

@@ -226,11 +226,7 @@ class LostRecords(unittest.TestCase):
         self.assertEqual(store.ignored_by(3), set())
 
     def test_a_voter_follows_the_only_node_with_all_entries(self):
-        def copy_without_dot_files(path):
-            for hidden in path.parent.glob(".*"):
-                hidden.unlink()
-
-        for lose in (copy_without_dot_files,
+        for lose in (pathlib.Path.unlink,
                      lambda path: path.write_bytes(b""),
                      lambda path: path.write_bytes(path.read_bytes()[:-3])):
             store = self.with_node_3_down("kv")
@@ -276,7 +272,7 @@ class WrittenConfigurations(unittest.TestCase):
     def test_only_the_store_runs_with_pre_vote(self):
         for text in self.files():
             store = Machines(self, real_node("kv"), text)
-            store.start(1, 2)
+            store.start(1, 2, 3)
             store.leader()
             wait_until((store.where / "1/.history").exists, "it has a record")
             # With PreVote, a node without peers would stay in its term.
@@ -293,7 +289,7 @@ class WrittenConfigurations(unittest.TestCase):
             shutil.copy(ROOT / "labs/1-rpc/retry.c", rpc)
             make("node-kv", f"OUT={top}/out", *SOLUTION, f"STAGE_rpc={rpc}")
             store = Machines(self, f"{top}/out/node-kv", self.files()[1])
-            store.start(1, 2)
+            store.start(1, 2, 3)
         wait_until(lambda: any(str(store.ask(node, "GET", "key")).startswith(
             "-MOVED") for node in (1, 2)), "the follower redirects")
 

@@ -29,7 +29,11 @@ class ShardGuide(unittest.TestCase):
             stack.callback(os.chdir, ROOT)
             pathlib.Path("shards.conf").write_text(config)
             for line in starts.splitlines()[1:]:
-                stack.enter_context(started(program, *line.split()[1:]))
+                words = program, *line.split()[1:]
+                if "--init" in words:
+                    subprocess.run(words, check=True, capture_output=True)
+                else:
+                    stack.enter_context(started(*words))
             for port in free["7301"], free["7302"]:
                 wait_until(lambda: ask(port, "DBSIZE")[0] == ":0", "it leads")
             for line in "".join(sessions).splitlines():

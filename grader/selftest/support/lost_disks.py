@@ -1,179 +1,243 @@
-"""A simulated store whose nodes are deployed, and lose their disks.
+"""Clients and accidents for the stores of deployed_stores.py."""
 
-A voter is *lost* until it has first applied an entry, and again from the loss
-of its disk until it has applied one that was committed later. It must then run
-for SETTLE_MS, so that the entry is durable.
-"""
-
+import collections
 import random
 
-from sim_world import World, plain
-
-SETTLE_MS = 30
 STEP_MS = 50
-RECOVERY_MS = 20_000
+RECOVERY_MS = 100_000
+# The shards of the hash tags.
+SHARDS = {"{a}": 15, "{b}": 3, "{c}": 7}
+MAX_REDIRECTS = 2
 
 
-class Store(World):
-    """The configuration has only the lines of the nodes, and `settings`."""
-
-    def found(self, seed, voters, spares=0, settings=""):
-        self.ids = list(range(1, voters + spares + 1))
-        self.voters = self.ids[:voters]
-        text = "cluster 1\n" + settings + "".join(
-            f"node {n} listen=s:{1000 + n} client=s:{2000 + n}"
-            + ("\n" if n in self.voters else " spare\n") for n in self.ids)
-        self("cluster", seed, text.encode().hex())
-        self("deploy")
-        self.lines, self.now_us = [], 0
-        self.up = set()
-        self.lost = dict.fromkeys(self.ids, 0)  # the index that each must pass
-        self.caught_up_us = {}
-        self.entries = {}
-        self.pending, self.acknowledged = {}, []
-        self.writes = 0
-        self.log = []
-
-    def start(self, *nodes):
-        for node in nodes:
-            if node not in self.up:
-                self("start", node)
-                self.up.add(node)
-
-    def kill(self, *nodes):
-        for node in nodes:
-            self("kill", node)
-        self.read_lines()
-
-    def lose_disk(self, node):
-        self.kill(node)
-        for name in self("files", node)[::2]:
-            if name:
-                self("drop", node, name)
-        self.lost[node] = max(self.entries, default=0)
-
-    def leader(self):
-        return int(self("leader")[0])
-
-    def write(self, node):
-        """Sends a write of a new key, and does not wait for its reply."""
-        self.writes += 1
-        client = self("connect", node, "resp")[0]
-        self("send", client, f"SET k{self.writes} 1\r\n".encode().hex())
-        self.pending[client] = f"k{self.writes}"
-
-    def run(self, ms):
-        super().run(ms)
-        self.read_lines()
-
-    def read_lines(self):
-        lines, self.lines = self.lines, []
-        for kind, time, *words in lines:
-            if kind == "C" and words[0] in self.pending:
-                key = self.pending.pop(words[0])
-                if plain(words[1]) == "OK":
-                    self.acknowledged.append(key)
-            elif kind == "P" and words[1] == "apply":
-                self.note_entry(int(time), int(words[0]), int(words[2]),
-                                words[3:6])
-            elif kind == "T":
-                self.log.append(" ".join(words))
-            elif kind == "X":
-                assert words[1] in ("killed", "stopped"), " ".join(words)
-                self.settle(int(time))
-                self.up.discard(int(words[0]))
-                self.caught_up_us.pop(int(words[0]), None)
-        self.settle(self.now_us)
-
-    def note_entry(self, time_us, node, index, entry):
-        assert self.entries.setdefault(index, entry) == entry, \
-            f"node {node} applied another entry at index {index}"
-        if index > self.lost.get(node, index):
-            self.caught_up_us.setdefault(node, time_us)
-
-    def settle(self, now_us):
-        for node, since_us in list(self.caught_up_us.items()):
-            if now_us - since_us >= SETTLE_MS * 1000:
-                del self.lost[node], self.caught_up_us[node]
-
-    def serve(self, *words, ms=RECOVERY_MS):
-        """The first reply of a leader that is no error, or None."""
-        until_us = self.now_us + ms * 1000
-        while self.now_us < until_us:
-            self.run(STEP_MS)
-            if self.leader() in self.up:
-                reply = self.hear(self.leader(), "resp",
-                                  " ".join(map(str, words)) + "\r\n", 1000)
-                if reply not in (None, "closed") and reply[:2] != b"-".hex():
-                    return plain(reply)
-        return None
-
-    def commit(self):
-        assert self.serve("SET", f"c{self.writes}", 1) == "OK", "no leader"
-        self.acknowledged.append(f"c{self.writes}")
-        self.writes += 1
-
-    def check_nothing_is_lost(self):
-        """With all voters running, the store must recover by itself."""
-        self("heal")
-        self("resume", "*")
-        self.run(STEP_MS)
-        self.start(*self.voters)
-        self.commit()
-        keys = list(self.acknowledged)
-        found = self.serve("EXISTS", *keys)
-        assert found == str(len(keys)), f"{found} of {len(keys)} keys are left"
+def is_served(lines):
+    return bool(lines) and not any(line.startswith("-") for line in lines)
 
 
-class Accidents:
-    """Random faults, in which at most a minority of the voters is lost."""
+class Clients:
+    """Writes pairs of keys atomically, counts in sessions, and moves shards.
+    It remembers what the store has acknowledged."""
 
     def __init__(self, store, seed):
         self.store = store
+        self.rng = random.Random(f"clients {seed}")
+        self.routes = {}     # by tag: the node that is tried first
+        self.pairs = []
+        self.acknowledged = set()
+        self.sessions = {}
+        self.sequences = {"{a}": 1, "{b}": 1}
+        self.successes = collections.Counter()
+
+    def request(self, tag, commands, on_success, redirects=0):
+        """Does not wait. A deposed leader gets requests too."""
+        def on_reply(lines):
+            moves = [line for line in lines if line.startswith("-MOVED")]
+            if moves and redirects < MAX_REDIRECTS:
+                port = int(moves[0].rpartition(":")[2])
+                self.routes[tag] = self.store.node_at(port)
+                self.request(tag, commands, on_success, redirects + 1)
+            elif is_served(lines):
+                on_success(lines)
+
+        running = sorted(self.store.up)
+        node = self.routes.get(tag)
+        if node not in running or not redirects and self.rng.random() < 0.3:
+            node = self.rng.choice(running or [None])
+        if node:
+            self.store.send(node, commands, on_reply)
+
+    def until(self, check, what):
+        for _ in range(RECOVERY_MS // STEP_MS):
+            if check():
+                return
+            self.store.run(STEP_MS)
+        raise AssertionError(f"timed out waiting until {what}")
+
+    def serve(self, tag, command):
+        """The lines of the first reply that is no error."""
+        replies = []
+
+        def is_answered():
+            if not replies:
+                self.request(tag, [command], replies.append)
+                self.store.run(STEP_MS)
+            return replies
+
+        self.until(is_answered, f"the store serves {command:.60}")
+        return replies[0]
+
+    def ask(self, node, command):
+        """The lines of one node's reply."""
+        replies = []
+        self.store.send(node, [command], replies.append)
+        self.until(lambda: replies, f"node {node} answers {command}")
+        return replies[0]
+
+    def info(self, node):
+        return dict(line.split(":", 1) for line in self.ask(node, "INFO raft")
+                    if ":" in line)
+
+    def act(self):
+        self.write_pair()
+        self.count(self.rng.choice(sorted(self.sequences)))
+        if len(self.store.groups) > 1 and self.rng.random() < 0.15:
+            self.move_shard()
+
+    def write_pair(self):
+        tags = self.rng.sample(sorted(self.sequences), 2)
+        is_transaction = self.rng.random() < 0.5
+        if self.store.lab == "sharding":
+            tags[1], is_transaction = tags[0], False
+        number = len(self.pairs)
+        pair = f"{tags[0]}x{number}", f"{tags[1]}y{number}"
+        commands = [f"MSET {pair[0]} 1 {pair[1]} 1"]
+        if is_transaction:
+            commands = ["MULTI", *(f"SET {key} 1" for key in pair), "EXEC"]
+
+        def on_success(lines):
+            if lines[-1] == "+OK":
+                self.acknowledged.add(pair)
+                self.successes["pairs"] += 1
+
+        self.pairs.append(pair)
+        self.request(tags[0], commands, on_success)
+
+    def increment(self, tag):
+        return (f"REQ {self.sessions[tag]} {self.sequences[tag]} "
+                f"INCR {tag}counter")
+
+    def count(self, tag):
+        """Repeats the session's request until it is answered."""
+        sequence = self.sequences[tag]
+
+        def on_count(lines):
+            assert lines == [f":{sequence}"], f"REQ {sequence} gave {lines}"
+            self.sequences[tag] = max(self.sequences[tag], sequence + 1)
+            self.successes["counts"] += 1
+
+        if tag in self.sessions:
+            self.request(tag, [self.increment(tag)], on_count)
+        else:
+            self.request(tag, [f"SESSION {tag}"], lambda lines:
+                         self.sessions.setdefault(tag, int(lines[0][1:])))
+
+    def move_shard(self):
+        group = self.rng.choice(sorted(self.store.groups))
+        shard = SHARDS[self.rng.choice(sorted(self.sequences))]
+        self.request("moves", [f"SHARD MOVE {group} {shard}"],
+                     lambda _: self.successes.update(["moves"]))
+
+    def commit(self):
+        """Waits until one more pair is acknowledged."""
+        pair = f"{{a}}x{len(self.pairs)}", f"{{a}}y{len(self.pairs)}"
+        self.pairs.append(pair)
+        self.serve("{a}", f"MSET {pair[0]} 1 {pair[1]} 1")
+        self.acknowledged.add(pair)
+
+    def check_nothing_is_lost(self):
+        """With all voters running, the store must recover by itself."""
+        store = self.store
+
+        def have_all_caught_up():
+            store.start(*store.voters)
+            return not store.lost_voters()
+
+        store.heal()
+        self.until(have_all_caught_up, "all voters have caught up")
+        self.commit()
+        for tag in SHARDS:
+            self.check_pairs(tag)
+        for tag in list(self.sessions):
+            expected = [f":{self.sequences[tag]}"]
+            found = self.serve(tag, self.increment(tag))
+            assert found == expected, f"{tag} counts {found}, not {expected}"
+
+    def check_pairs(self, tag):
+        pairs = [pair for pair in self.pairs if pair[0].startswith(tag)]
+        acknowledged = set(self.acknowledged)
+        if not pairs:
+            return
+        _, *values = self.serve(
+            tag, "MGET " + " ".join(key for pair in pairs for key in pair))
+        for pair, first, second in zip(pairs, values[::2], values[1::2],
+                                       strict=True):
+            assert first == second, f"half of {pair} is stored"
+            assert first == "1" or pair not in acknowledged, f"{pair} is lost"
+
+
+class Accidents:
+    """Random faults, in which at most a minority of each group is lost."""
+
+    def __init__(self, clients, seed):
+        self.clients = clients
+        self.store = clients.store
         self.rng = random.Random(seed)
+        self.copies = collections.defaultdict(list)
         self.losses = 0
 
-    def some(self, least=1):
+    def some(self):
         voters = self.store.voters
-        return self.rng.sample(voters, self.rng.randint(least, len(voters)))
+        return self.rng.sample(voters, self.rng.randint(1, len(voters)))
+
+    def one(self):
+        return self.rng.choice(self.store.voters)
+
+    def shuffled_group(self):
+        nodes = self.rng.choice(list(self.store.groups.values()))
+        return self.rng.sample(nodes, len(nodes))
 
     def run(self, count):
+        store = self.store
         actions = (self.start, self.start, self.start, self.kill_one,
                    self.lose_disk, self.lose_disk, self.lose_a_holder,
-                   self.restart_all, self.partition, self.heal, self.heal,
-                   self.pause, self.take_snapshot, self.crash_soon)
-        self.store.start(*self.some(len(self.store.voters) // 2 + 1))
-        self.pass_time(self.rng.randrange(150, 700))
+                   self.restart_all, self.take_snapshot, self.recover,
+                   store.heal, store.heal,
+                   lambda: store.cut_off(self.some()),
+                   lambda: store.pause(self.one()),
+                   lambda: store.crash_soon(self.one(), self.rng))
+        store.start(*store.voters)
+        self.pass_time(self.rng.randrange(150, 1000))
         for action in self.rng.choices(actions, k=count):
             action()
             self.pass_time(self.rng.choice((0, 1, 5, 50, 400, 800)))
+        store.disarm()
 
     def pass_time(self, ms):
-        """A deposed leader gets writes too."""
-        for step in [ms / 3] * 3:
-            for node in {self.store.leader(), self.some()[0]} & self.store.up:
-                self.store.write(node)
-            self.store.run(step)
+        """The last requests are still in flight afterwards."""
+        for step_ms in ms / 2, ms / 2, self.rng.uniform(0, 5):
+            self.clients.act()
+            self.store.run(step_ms)
 
     def start(self):
         self.store.start(*self.some())
 
+    def recover(self):
+        self.store.heal()
+        self.store.start(*self.store.voters)
+
     def kill_one(self):
-        self.store.kill(self.some()[0])
+        node = self.one()
+        self.store.kill(node)
+        self.copies[node].append(self.store.copy_files(node))
 
     def lose_disk(self, node=None):
-        store, node = self.store, node or self.some()[0]
-        lost = {node, *store.lost} & set(store.voters)
-        if 2 * len(lost) < len(store.voters):
-            store.lose_disk(node)
-            self.losses += 1
-            if self.rng.random() < 0.7:
-                store.start(node)
+        """The node gets an old copy, --init by mistake, or nothing."""
+        store, node = self.store, node or self.one()
+        group = set(store.groups[store.group_of(node)])
+        if 2 * len(group & {node, *store.lost_voters()}) >= len(group):
+            return
+        copy = self.rng.choice([None, *self.copies[node]])
+        store.lose_disk(node, copy)
+        self.losses += 1
+        if not copy and self.rng.random() < 0.3:
+            store.init(node)
+        if self.rng.random() < 0.7:
+            store.start(node)
 
     def lose_a_holder(self):
         """A bare majority takes writes, and then stops and loses disks."""
         store = self.store
-        order = self.some(len(store.voters))
+        order = self.shuffled_group()
         lagging, holders = order[:len(order) // 2], order[len(order) // 2:]
         store.kill(*lagging)
         self.pass_time(self.rng.choice((20, 700)))
@@ -186,27 +250,52 @@ class Accidents:
         self.store.kill(*self.store.voters)
         self.start()
 
-    def partition(self):
-        self.store("partition", ",".join(map(str, self.some())), "rest")
-
-    def heal(self):
-        self.store("heal")
-        self.store("resume", "*")
-
-    def pause(self):
-        self.store("pause", self.rng.choice(("leader", self.some()[0])))
-
     def take_snapshot(self):
-        for node in set(self.some()) & self.store.up:
-            client = self.store("connect", node, "resp")[0]
-            self.store("send", client, b"SNAPSHOT\r\n".hex())
+        for node in sorted(self.store.up.intersection(self.some())):
+            self.store.send(node, ["SNAPSHOT"], lambda _: None)
 
-    def crash_soon(self):
-        self.store("crash", self.some()[0],
-                   self.rng.choice(("send", "write", "sync", "synced")),
-                   self.rng.randint(1, 8))
+    def lose_majority(self):
+        """A group of a healthy store must then serve nothing until --init."""
+        store, clients = self.store, self.clients
+        nodes = self.shuffled_group()
+        count = self.rng.randint(len(nodes) // 2 + 1, len(nodes))
+        victims, survivors = nodes[:count], nodes[count:]
+        if len(store.groups) > 1:
+            clients.serve("moves", f"SHARD MOVE {store.group_of(nodes[0])} "
+                          f"{SHARDS['{c}']}")
+        commit = max(int(clients.info(node)["commit"]) for node in nodes)
+        for node in survivors:
+            clients.until(lambda: int(clients.info(node)["applied"]) >= commit,
+                          f"node {node} has every write")
+        store.kill(*self.rng.choice((victims, nodes)))
+        for node in victims:
+            store.lose_disk(node)
+        store.start(*nodes)
+        self.check_serves_nothing(nodes)
+        if survivors:
+            self.check_init_is_demanded(nodes, victims)
+            store.kill(*victims)
+            for node in victims:
+                store.init(node)
+            store.start(*store.ids)
+            clients.check_nothing_is_lost()
 
-    def stop(self):
-        for node in self.store.voters:
-            for point in "send", "write", "sync", "synced":
-                self.store("crash", node, point, 0)
+    def check_serves_nothing(self, nodes):
+        """A leader's lease may last through the first pause."""
+        replies = []
+        for _ in range(3):
+            self.store.run(400)
+            for node in nodes:
+                for command in "SET {c}stray 1", "GET {c}stray":
+                    self.store.send(node, [command], replies.append)
+        self.store.run(400)
+        assert replies, "no node has answered"
+        assert not any(map(is_served, replies)), f"a node serves: {replies}"
+
+    def check_init_is_demanded(self, nodes, victims):
+        clients = self.clients
+        expected = ",".join(map(str, sorted(victims)))
+        for node in nodes:
+            clients.until(
+                lambda: clients.info(node)["waits_for_init"] == expected,
+                f"node {node} demands --init for {expected}")

@@ -55,11 +55,23 @@ class Machines(Launcher):
         return path
 
     def start(self, *nodes, options=(), under=()):
+        """A voter gets --init before its very first start."""
+        is_founding = not self.processes and set(nodes) == {
+            node for node, line in self.lines.items() if "vacant" not in line}
         for node in nodes:
-            self.launch(node, self.copy_file(node).name, *under, self.program,
-                        *options)
+            config = self.copy_file(node).name
+            if "spare" not in self.lines[node]:
+                self.initialize_if_new(node, config, self.program)
+            self.launch(node, config, *under, self.program, *options)
             self.clients[node] = int(
                 self.address(node, "client").split(":")[1])
+        if is_founding:
+            self.wait_until_founded(nodes)
+
+    def found(self, *nodes):
+        """Runs --init for nodes that have run before."""
+        for node in nodes:
+            self.initialize(node, self.copy_file(node).name, self.program)
 
     def stop(self, node):
         del self.clients[node]

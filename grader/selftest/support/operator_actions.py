@@ -169,22 +169,26 @@ class Operator:
                 self.add(set(IDS) - set(retired))
                 store.remove(node)
         is_empty = self.maybe()
-        for node in retired:
-            store.replace_directory(
-                node, None if is_empty else self.copies[node][0])
         store.place(*retired)
         if self.rng.random() < 0.75:
-            self.form_second_cluster(retired)
+            self.form_second_cluster(retired, is_empty)
         else:
             for node in retired:
+                store.replace_directory(
+                    node, None if is_empty else self.copies[node][0])
                 store.try_start(node)
         self.meet(retired)
         store.stop(*retired)
         store.vacate(*retired)
         store.reload()
 
-    def form_second_cluster(self, retired):
+    def form_second_cluster(self, retired, is_new):
         store = self.store
+        if is_new:
+            store.give_other_cluster(retired)
+        else:
+            for node in retired:
+                store.roll_back(node, self.copies[node][0])
         with store.file_without(store.voters):
             for _ in range(self.rng.randint(1, 4)):   # Each raises the term.
                 store.restart(*retired)

@@ -109,6 +109,7 @@ class Nodes(Launcher):
     def start(self, *nodes):
         for node in nodes or self.binaries:
             self.write_config(node)
+            self.initialize_if_new(node, f"{node}.conf", self.binaries[node])
             self.launch(node, f"{node}.conf", self.binaries[node])
         for group in self.leaders:
             wait_until(lambda: self.has_leader(group),

@@ -56,3 +56,24 @@ void world_deploy(struct world *world)
     ops.set_address = set_address;
     world->door = &ops;
 }
+
+const uint8_t *world_note(struct world *world, int id, size_t *len)
+{
+    const struct host *host = host_of(world, id);
+
+    if (host == NULL)
+        return NULL;
+    *len = host->note_len;
+    return host->note;
+}
+
+bool world_set_note(struct world *world, int id, const void *data, size_t len)
+{
+    struct host *host = host_of(world, id);
+
+    if (host == NULL || len > sizeof(host->note))
+        return false;
+    memcpy(host->note, data, len);
+    host->note_len = len;
+    return true;
+}

@@ -8,6 +8,7 @@
 #include "app.h"
 #include "boot.h"
 #include "client_cluster.h"
+#include "conclave_wait.h"
 #include "conclave_write_rate.h"
 #include "disk_room.h"
 #include "kv_ask.h"
@@ -84,13 +85,15 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
                    "nothing was done, send fewer at once",
                    node_config()->write_rate);
     } else if (proposed == PROPOSED_GROUP_DOWN) {
-        resp_error(out, "CLUSTERDOWN replica group %d %s; nothing was done",
-                   kv_below.silent_group, silence_cause());
+        resp_error(out, "CLUSTERDOWN replica group %d %s; nothing was done%s",
+                   kv_below.silent_group, silence_cause(),
+                   conclave_describe_group_wait("; ", kv_below.silent_group));
     } else if (proposed == PROPOSED_GROUP_LOST) {
         resp_error(out,
                    "LOST replica group %d %s; the command may or "
-                   "may not take effect",
-                   kv_below.silent_group, silence_cause());
+                   "may not take effect%s",
+                   kv_below.silent_group, silence_cause(),
+                   conclave_describe_group_wait("; ", kv_below.silent_group));
     } else if (!kv_stub_reply((int)proposed, out)) {
         boot_answer_refusal(out, proposed);
     }

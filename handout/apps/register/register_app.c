@@ -160,3 +160,8 @@ void await_app_drain(void)
     if (outcome != OK)
         LOG("drain", "ended early: %s", outcome_name(outcome));
 }
+
+bool conclave_counts_from_one(void)
+{
+    return true;
+}
