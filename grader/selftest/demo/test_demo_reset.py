@@ -4,6 +4,7 @@ not, and Reset cures what nothing else does."""
 import asyncio
 import pathlib
 import random
+import shutil
 import signal
 import tempfile
 import unittest
@@ -66,6 +67,17 @@ class Reset(unittest.TestCase):
         self.assertIn("no longer waits for `set late 1`", tab.transcript())
         tab.ask("get late", r"^\(nil\)")
         tab.ask("speed", "full speed$")
+        self.quit()
+
+    def test_an_emptied_node_starts_only_when_the_others_have_a_leader(self):
+        tab = self.open("--nodes", "3")
+        tab.ask("set pay 100", "^OK")
+        tab.ask("kill 2", "is killed")
+        shutil.rmtree(self.data / "node-2")
+        tab.ask("restart 2", "^node 2 failed to start: .* has lost its files")
+        tab.ask("reset", DONE)
+        self.assertIn("it copies the data from its leader", tab.transcript())
+        tab.ask("get pay", '"100"')
         self.quit()
 
     def test_a_piped_line_does_not_overtake_one_in_the_background(self):
