@@ -150,7 +150,9 @@ async def run_steps(c, connection, client):
             reply = await connection.reply()
         if isinstance(reply, RespError) and reply.startswith("LOST"):
             return
-        if isinstance(reply, RespError) and reply.startswith(NOT_DONE):
+        # In node-transactions, a command that fails aborts its transaction.
+        if isinstance(reply, RespError) and (
+                reply.startswith(NOT_DONE) or words == ["EXEC"]):
             client.steps.pop()
         else:
             step.reply = normal(words, reply)
