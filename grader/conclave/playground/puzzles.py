@@ -45,7 +45,8 @@ def state(runner: Runner, scenario: Scenario, line: int,
     `bug` line is a puzzle whose change is that patch."""
     if not scenario.goal:
         return None
-    is_solved = scenario.is_changed and _has_won(scenario, outcome)
+    is_solved = scenario.is_changed and _has_won(scenario, outcome) \
+        and not is_edited(scenario)
     parts_at, difference = _parting(runner, scenario, line) \
         if is_solved or scenario.is_unchanged else (0, "")
     shown = {"goal": scenario.goal[1], "hints": scenario.hints, "change": "",
@@ -73,6 +74,16 @@ def state(runner: Runner, scenario: Scenario, line: int,
             "solution": f"{SUPPLIED}\n{puzzle.solved_text}",
             "next": "".join(one.text for one
                             in others[others.index(puzzle) + 1:][:1])}
+
+
+def is_edited(scenario: Scenario) -> bool:
+    """Whether a puzzle of the kit has another goal or starting state."""
+    def terms(one: Scenario) -> tuple[object, ...]:
+        return (tuple(one.goal), one.nodes, one.config, one.logs, one.terms,
+                one.groups)
+
+    return bool(scenario.puzzle) and \
+        terms(scenario) != terms(syntax.parse(named(scenario.puzzle).text))
 
 
 def _has_won(scenario: Scenario, outcome: Outcome) -> bool:

@@ -20,6 +20,8 @@ _MAX_INCREMENTS = 10  # Every subset of them is tried.
 _SIGNS = {"INCR": 1, "INCRBY": 1, "DECR": -1, "DECRBY": -1}
 _TIMESTAMP = ("A timestamp is (counter, writer). The higher counter is newer. "
               "The writer only breaks a tie.")
+_UNKNOWN = ("?: the node's lookup does not report a request that was "
+            "executed. The changed code may hide it.")
 
 # Sends a command to a node. The result is None if it does not answer at once.
 Ask = Callable[..., Awaitable[Any]]
@@ -27,8 +29,9 @@ Ask = Callable[..., Awaitable[Any]]
 
 async def extend(panels: list[Table], profile: Profile,
                  requests: Sequence[Request], nodes: Sequence[int],
-                 ask: Ask) -> None:
-    """Adds to the demo's tables, according to these running nodes."""
+                 ask: Ask, is_changed: bool) -> None:
+    """Adds to the demo's tables, according to these running nodes.
+    `is_changed` says that their code was broken on purpose."""
     stages = profile.lab.stages
     if "register" in stages and panels:
         panels[-1] = replace(panels[-1], note=_TIMESTAMP)
@@ -37,7 +40,7 @@ async def extend(panels: list[Table], profile: Profile,
     elif "gossip" in stages:
         table = await _writers(requests, nodes, ask)
     elif "kv" in stages and profile.demo.sessions:
-        table = await _sessions(requests, nodes, ask)
+        table = await _sessions(requests, nodes, ask, is_changed)
     else:
         return
     if table.rows:
@@ -75,13 +78,18 @@ async def _balances(requests: Sequence[Request], nodes: Sequence[int],
 
 
 async def _sessions(requests: Sequence[Request], nodes: Sequence[int],
-                    ask: Ask) -> Table:
+                    ask: Ask, is_changed: bool) -> Table:
+    """The nodes' own lookup reads the table. If that may be the changed code,
+    it cannot be trusted to deny a request that has been executed."""
     sequences: dict[int, set[int]] = {}  # that the clients have used
+    executed: set[tuple[int, int]] = set()
     for one in requests:
         numbers = re.match(r"REQ (\d{1,18}) (\d{1,18}) ", " ".join(one.words),
                            re.A)
         if numbers:
             sequences.setdefault(int(numbers[1]), set()).add(int(numbers[2]))
+            if one.answered_at and not kind_of(one.value):
+                executed.add((int(numbers[1]), int(numbers[2])))
         elif "SESSION" in one.words[:1] and isinstance(one.value, int):
             sequences.setdefault(one.value, set())
     rows = []
@@ -93,13 +101,17 @@ async def _sessions(requests: Sequence[Request], nodes: Sequence[int],
             verdict, *stored = reply if isinstance(reply, list) else [None]
             if verdict == b"repeated":
                 cells = [str(sequence), reply_text(stored)]
+            elif verdict == b"fresh" and is_changed \
+                    and (session, sequence) in executed:
+                cells = ["?", "?"]
             elif verdict == b"fresh":
                 cells = ["none", "none"]
                 continue
             break
         if cells:
             rows.append([str(node), str(session), *cells])
-    return Table(["node", "session", "last request", "stored reply"], rows)
+    return Table(["node", "session", "last request", "stored reply"], rows,
+                 _UNKNOWN if any(row[2] == "?" for row in rows) else "")
 
 
 async def _writers(requests: Sequence[Request], nodes: Sequence[int],

@@ -32,7 +32,8 @@ _LONG_WAITS_MS = *_WAITS_MS, 64, 128, 128
 
 class Inspector:
     def __init__(self, c: Cluster, net: Network, clients: Clients,
-                 profile: Profile):
+                 profile: Profile, is_changed: bool):
+        self._is_changed = is_changed
         self._c = c
         self._net = net
         self._clients = clients
@@ -107,7 +108,8 @@ class Inspector:
         # A lab's function may remember earlier reports, even of other runs.
         overview = copy.deepcopy(demo.overview)(reports)
         await details.extend(overview.panels, self._profile,
-                             self._clients.requests, running, self._ask)
+                             self._clients.requests, running, self._ask,
+                             self._is_changed)
         return overview
 
     async def facts(self, node: int) -> dict[str, str]:

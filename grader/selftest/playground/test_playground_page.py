@@ -23,7 +23,7 @@ from playing import Page, served
 from random_views import random_view
 from shared_objects import share_objects
 
-SLOW = 46
+SLOW = 54
 CORRECT = (ROOT / "solution/2-election/election.c").read_text()
 VOTES_TWICE = planted.load(planted.path_of(
     ROOT / "solution", "votes-twice")).changes[0].apply(CORRECT)
@@ -49,7 +49,9 @@ class Playground(unittest.TestCase):
         cls.source = cls.kit / "labs/2-election/election.c"
         cls.skeleton = cls.source.read_text()
         cls.source.write_text(CORRECT)
-        cls.address = stack.enter_context(served(cls.kit))
+        cls.memories = cls.kit / "build/memories"
+        cls.address = stack.enter_context(
+            served(cls.kit, memories=cls.memories))
         cls.solution = stack.enter_context(served(ROOT, "LAB=rpc"))
 
     def setUp(self):
@@ -119,6 +121,7 @@ class Playground(unittest.TestCase):
         page = self.page
         self.addCleanup(page.run, "localStorage.clear()")
         page.run("localStorage.clear(); sessionStorage.clear()")  # Undo
+        shutil.rmtree(self.memories)
         page.visit(self.address)
         page.press("1", "Enter")
         self.assertTrue(access.has_focus(page, '[data-key="1"]'))
@@ -257,7 +260,9 @@ class Playground(unittest.TestCase):
     def test_a_file_is_followed_and_a_restart_keeps_the_moves(self):
         page, path = self.page, self.kit / "moves.scenario"
         path.write_text("lab election\ntimeout 1\n")
-        with served(self.kit, f"SCENARIO={path}") as address:
+        memories = self.kit / "build/restarted"
+        with served(self.kit, f"SCENARIO={path}",
+                    memories=memories) as address:
             page.visit(address)
             self.assertEqual(self.roles()[0], "candidate")
             path.with_suffix(".tmp").write_text("lab election\ntimeout 2\n")
@@ -267,13 +272,67 @@ class Playground(unittest.TestCase):
         page.tap("#step")
         self.assertIn("open the new address", page.text("alerts"))
         port = urllib.parse.urlsplit(address).port
-        with served(self.kit, f"SCENARIO={path}", f"PORT={port}") as again:
+        with served(self.kit, f"SCENARIO={path}", f"PORT={port}",
+                    memories=memories) as again:
             page.open(address)
             self.assertIn("has your latest moves",
                           page.run("document.body.innerText"))
             page.visit(again)
             self.assertEqual(self.roles(),
                              ["follower", "candidate", "candidate"])
+            page.tap("#undo")
+            self.assertEqual(self.roles(),
+                             ["follower", "candidate", "follower"])
+
+    def test_another_tab_erases_no_moves(self):
+        page, memories = self.page, self.kit / "build/two-tabs"
+        with Page() as other:
+            with served(self.kit, memories=memories) as address:
+                page.visit(address)
+                other.visit(address)
+                other.move("3", "timeout")
+                page.move("1", "timeout")
+                page.move("2", "timeout")
+                self.edit(CORRECT + "\n")
+                other.until("alerts.textContent.includes('Rebuilt')")
+                other.visit(address)
+            with served(self.kit, memories=memories) as again:  # another port
+                page.visit(again)
+                self.assertIn("your other tabs", page.text("alerts"))
+                seen = []
+                for _ in range(4):
+                    seen.append("".join(role[0] for role in self.roles()))
+                    page.tap("#undo")
+        self.assertEqual(seen, ["ccf", "cff", "fff", "ffc"])
+
+    def test_a_puzzle_with_broken_code_behaves_like_free_play(self):
+        page = self.page
+        page.tap(*menu("puzzle double-vote"))
+        self.assertFalse(page.run("code.scrollWidth > code.clientWidth"))
+        self.assertRegex(
+            self.edit(CORRECT.replace("void election_heard_leader(",
+                                      "void election_herd_leader(")),
+            "election_heard_leader.*skeleton")
+        self.assertIn("does not build", self.edit(CORRECT + "oops"))
+        self.assertIn("not available", self.edit(VOTES_TWICE))
+        page.move("3", "timeout")
+        self.assertEqual(self.roles()[2], "candidate")
+        self.edit(CORRECT)
+        self.assertIn("yours is changed", page.text("place"))
+        self.assertEqual(self.roles()[2], "candidate")
+
+    def test_a_lab_that_is_started_gets_its_puzzles(self):
+        def has_puzzles():
+            self.page.tap("#open")
+            text = self.page.text("menu")
+            self.page.press("Escape")
+            return "generous voter" in text
+
+        self.edit(self.skeleton)
+        self.page.visit(self.address)
+        self.assertFalse(has_puzzles())
+        self.edit(CORRECT)
+        self.assertTrue(has_puzzles())
 
     def test_a_mistake_keeps_the_text_and_the_cluster(self):
         self.page.move("1", "timeout")
@@ -327,6 +386,8 @@ class Playground(unittest.TestCase):
         narrated = page.text("caption")
         page.move("2", "timeout")
         self.assertEqual(self.roles(), ["candidate", "candidate", "follower"])
+        self.assertRegex(page.text("alerts"), "Left the tour.*Undo leads back")
+        self.assertIn("off the tour", page.text("count"))
         page.tap("#undo")
         self.assertEqual((page.text("caption"), page.text("count")),
                          (narrated, "2 of 8"))

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import tempfile
 import unittest
 from dataclasses import replace
@@ -155,6 +156,24 @@ class OnTheReference(unittest.TestCase):
             [path.name for path, text in puzzles.generated(reference()).items()
              if path.read_text(encoding="utf-8") != text], [], "run make docs")
 
+    def test_an_edited_goal_or_setup_solves_nothing(self):
+        text = PUZZLES["double-vote"].solved_text
+        for edited in (re.sub("(?m)^goal .*", "goal vote-once Vote.", text),
+                       text.replace("\ngoal ", "\nterm 3 1\ngoal ")):
+            shown = step(edited)
+            self.assertFalse(shown["live"]["puzzle"]["is_solved"])
+            self.assertEqual(shown["live"]["solved"], [])
+            self.assertEqual(shown["alerts"][-1][1], "Edited")
+
+    def test_the_changed_lookup_does_not_deny_a_stored_request(self):
+        text = PUZZLES["double-write"].text + "ask 1 REQ 1 1 INCR n\n"
+        for moves, is_unchanged, row in (
+                ("", False, ["none", "none"]),
+                ("replicate 1 2\n", False, ["?", "?"]),
+                ("replicate 1 2\n", True, ["1", "1"])):
+            table = step(text + moves, unchanged=is_unchanged)["panels"][-1]
+            self.assertEqual(table[1], ["1", "1", *row])
+
     def test_a_wrong_name_or_lab_is_explained(self):
         self.assertIn("did you mean 'double-vote'",
                       step("lab election\npuzzle double-vot\n")["error"])
@@ -210,6 +229,15 @@ class OnOtherCode(unittest.TestCase):
                           f"{rule};\n}}\n")
         self.addCleanup(header.unlink)
         self.assertIn("ballot.h:3", runner.change("double-vote").place)
+
+    def test_a_crash_is_placed_in_the_file_that_ran(self):
+        runner = self.runner(planted.load_design, "slow-voter")
+        path = runner.folder / "2-election/election.c"
+        path.write_text(path.read_text().replace(
+            "raft.role = role;", "*(volatile int *)0 = 1;"))
+        outcome, = runner.run(parse("lab election\ntimeout 1\n"), 2)
+        self.assertIn("selftest-puzzles/2-election/election.c:",
+                      outcome.failure)
 
     def test_code_that_breaks_the_rule_shows_the_harm_instead(self):
         runner = self.runner(planted.load, "votes-twice")

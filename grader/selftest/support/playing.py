@@ -84,13 +84,16 @@ def graded(text):
 
 
 @contextlib.contextmanager
-def served(kit, *variables):
-    """Runs `make play`, and yields the page's address."""
+def served(kit, *variables, memories=None):
+    """Runs `make play`, and yields the page's address. It knows no earlier
+    moves, except those in the directory `memories`."""
     env = {**os.environ, "CONCLAVE_STEPS": "1", "MAKEFLAGS": "", "ARGS": ""}
     env.pop("CONCLAVE_DEMO_BIND", None)
-    with subprocess.Popen(["make", "-s", "play", "PORT=0", *variables],
-                          cwd=kit, env=env, stdout=subprocess.PIPE, text=True,
-                          start_new_session=True) as server:
+    with tempfile.TemporaryDirectory() as empty, subprocess.Popen(
+            ["make", "-s", "play", "PORT=0", *variables,
+             f"ARGS=--memories {memories or empty}"],
+            cwd=kit, env=env, stdout=subprocess.PIPE, text=True,
+            start_new_session=True) as server:
         try:
             yield next(address for line in server.stdout
                        for address in re.findall(r"http://\S+", line))

@@ -7,8 +7,8 @@ import { byId } from "./dom.js";
  * @typedef {{link: number[], name: string, kind: string, fields: string,
  *   label: string, frame?: number, late: boolean, routine: boolean, fate: string}} Message
  * @typedef {{picture: string, caption: string}} Picture
- * @typedef {{text: string, line?: number, unchanged?: boolean}} Place A scenario, and a
- *   line in it. `unchanged` runs a puzzle's moves without its change.
+ * @typedef {{text: string, line?: number, unchanged?: boolean, hasLeftTour?: boolean}} Place A
+ *   scenario, and a line in it. `unchanged` runs a puzzle's moves without its change.
  *
  * @typedef {object} Puzzle See puzzles.py.
  * @property {string} goal
@@ -33,6 +33,7 @@ import { byId } from "./dom.js";
  * @property {string} played The scenario up to this line.
  * @property {number[]} positions
  * @property {Puzzle | null} puzzle
+ * @property {boolean} is_puzzle Also if the code keeps the puzzle from running.
  * @property {string[]} solved The titles of the solved puzzles.
  * @property {boolean} stuck The latest move could not be made.
  * @property {string} recording The address of this tour on correct code.
@@ -68,6 +69,7 @@ import { byId } from "./dom.js";
  * @property {number} [line]
  * @property {Record<string, Record<string, Record<string, string>>>} [menu] By lab, kind and title.
  * @property {string | null} [first_tour]
+ * @property {import("./memory.js").Memory[]} [memories] Of earlier tabs, the newest last.
  *
  * @typedef {{error: string, details?: string, line?: number}} Refusal
  */
@@ -83,7 +85,7 @@ export const setup = JSON.parse(byId("data").textContent ?? "");
  * @param {Place & {name?: string, expect?: boolean}} request
  */
 async function post(action, request) {
-  const body = JSON.stringify({ ...request, text: request.text.slice(0, MAX_CHARACTERS) });
+  const body = JSON.stringify({ ...request, hasLeftTour: undefined, text: request.text.slice(0, MAX_CHARACTERS) });
   try {
     return await (await fetch(action, { method: "POST", body })).json();
   } catch {
@@ -94,6 +96,13 @@ async function post(action, request) {
 
 /** @type {(...request: Parameters<typeof post>) => Promise<{text: string} | Refusal>} */
 export const ask = post;
+
+/**
+ * Whether the code builds, and has all its functions.
+ * @param {Place} place
+ * @returns {Promise<boolean>}
+ */
+export const isWhole = async (place) => Boolean((await post("check", place)).is_whole);
 
 /**
  * @param {Place} place

@@ -76,6 +76,12 @@ function drawAlerts({ alerts = [], live }) {
   setChildren(byId("alerts"), elements);
 }
 
+/** The count would otherwise suggest that the tour is over. */
+export function drawLeftTour() {
+  byId("position").ariaValueText = byId("count").textContent += ", off the tour";
+  addAlert(["", "Left the tour", "These are your own moves. Undo leads back."]);
+}
+
 /** @param {import("./api.js").Refusal} refusal */
 export function drawRefusal({ error, details }) {
   setChildren(byId("alerts"), [alertElement(["bad", "Error", error]),

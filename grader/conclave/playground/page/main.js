@@ -1,9 +1,9 @@
 // The playground's state and controls. A move appends a line to the scenario.
 
 import { fitSwitch, guardFocus, hasShortcuts, setChildren, setDisabled, shortcutSwitch, textSwitch } from "../../reports/page/access.js";
-import { ask, setup, stepAt } from "./api.js";
+import { ask, isWhole, setup, stepAt } from "./api.js";
 import { byId, control, dialog, make, shape } from "./dom.js";
-import { addAlert, draw, drawRefusal, positionsOf } from "./draw.js";
+import { addAlert, draw, drawLeftTour, drawRefusal, positionsOf } from "./draw.js";
 import { advanceFilm, endFilm } from "./film.js";
 import { recall, remember } from "./memory.js";
 import { linkMenu, nodeMenu, partitionMenu, scenarioMenu, sourceMenu } from "./menus.js";
@@ -20,6 +20,7 @@ let { place } = memory.now;
 /** @type {import("./api.js").Step | undefined} Undefined while the code does not build. */
 let step;
 let isRefused = false; // The page shows an error in place of the latest result.
+let isForgetful = false; // The server cannot store the moves.
 let queue = Promise.resolve();
 let pending = 0;
 let timer = 0;
@@ -27,12 +28,13 @@ let timer = 0;
 /**
  * Runs the user's actions in order, so that each sees the result of the last.
  * @param {() => unknown} action
+ * @param {boolean} [isUsers] False for what every open tab does by itself.
  */
-function enqueue(action) {
+function enqueue(action, isUsers = true) {
   document.body.ariaBusy = String(++pending > 0);
-  queue = queue.then(action).catch(reportError).then(() => {
+  queue = queue.then(action).catch(reportError).then(async () => {
     setDisabled(byId("undo"), earlier.length === 0);
-    keep();
+    await keep(isUsers).catch(reportError);
     document.body.ariaBusy = String(--pending > 0);
   });
 }
@@ -43,9 +45,13 @@ function moment() {
   return { place, draft: value === defaultValue ? undefined : value };
 }
 
-function keep() {
+/** @param {boolean} isUsersChange */
+async function keep(isUsersChange) {
   // Until the first place is shown, the editor does not have the draft.
-  if (control("text").defaultValue || control("text").value) remember({ ...memory, now: moment() });
+  if (!control("text").defaultValue && !control("text").value) return;
+  const error = await remember({ ...memory, now: moment() }, isUsersChange);
+  if (error && !isForgetful) addAlert(["note", "Not kept", `These moves will not outlast this tab: ${error}`]);
+  isForgetful = Boolean(error);
 }
 
 /**
@@ -76,6 +82,7 @@ async function show(wanted) {
     if (reply.live?.stuck || reply.alerts?.length !== step?.alerts?.length) runSlowly(false);
     draw(reply, reply.line > (step?.line ?? END));
     step = reply;
+    if (wanted.hasLeftTour) drawLeftTour();
   }
   for (const id of ["picture", "caption", "answers", "verdict"]) byId(id).inert = !step;
   // A challenge's text contains its solution. An unfinished edit is kept.
@@ -111,8 +118,11 @@ function move(text) {
     if (!step?.live) return;
     const { played, positions } = step.live;
     // A tour or a puzzle invites the user to take over.
-    const hasLaterMoves = !step.title && step.line < positions[positions.length - 1];
-    if (await change({ ...place, text: `${played}${text}\n`, line: END }) && hasLaterMoves) {
+    const hasLaterMoves = step.line < positions[positions.length - 1];
+    const isScripted = Boolean(step.title);
+    const hasLeftTour = place.hasLeftTour || isScripted && hasLaterMoves && !step.live.is_puzzle;
+    if (await change({ ...place, text: `${played}${text}\n`, line: END, hasLeftTour })
+        && hasLaterMoves && !isScripted) {
       addAlert(["", "Replaced", "This move has replaced the later ones. Undo brings them back."]);
     }
   });
@@ -127,7 +137,7 @@ async function followFile(start) {
 
 async function rerun() {
   // A puzzle's search would compete with the check of the saved file.
-  if (step?.live?.puzzle?.change && !isRefused) {
+  if (step?.live?.puzzle?.change && !isRefused && await isWhole(place)) {
     setChildren(byId("alerts"), []);
     addAlert(["note", "Not rebuilt", "This is still your earlier code. Your next click runs the new code."]);
     return;
@@ -289,15 +299,16 @@ const shortFrame = matchMedia("(max-height: 360px)");
 shortFrame.onchange = chooseLayout;
 chooseLayout();
 if (!setup.steps) {
-  control("text").oninput = keep;
+  control("text").oninput = () => keep(true);
   new EventSource("events").onmessage = ({ data }) => {
-    /** @type {{start: Place, is_edited?: boolean}} */
+    /** @type {{start: Place, menu: typeof setup.menu, is_edited?: boolean}} */
     const news = JSON.parse(data);
-    enqueue(() => news.is_edited ? rerun() : followFile(news.start));
+    setup.menu = news.menu; // A lab that was just started has puzzles.
+    enqueue(() => news.is_edited ? rerun() : followFile(news.start), false);
   };
 }
 enqueue(async () => {
   // Remembered moves that cannot run now stay in the editor.
   if (!await restore(memory.now)) control("text").value ||= place.text;
-  if (notice) addAlert(["", "Kept", notice]);
-});
+  if (notice) addAlert(["", "Kept", notice.trim()]);
+}, false);

@@ -9,37 +9,50 @@ import { setup } from "./api.js";
  *   scenario that make play has opened, and `earlier` is what Undo leads to.
  */
 
-const LATEST = "conclave-playground";
 const MAX_CHARACTERS = 500000; // of the texts that Undo leads to
+const TAB = crypto.getRandomValues(new Uint32Array(2)).join("");
 
-/** @returns {Memory | null} */
-const parse = (/** @type {string | null} */ text) => JSON.parse(text ?? "null");
+/** @type {Memory | undefined} */
+let unsent;
+let sending = Promise.resolve("");
+
+/** @param {Memory} memory */
+const hasMoves = ({ start, now }) => now.place.text !== start || Boolean(now.draft);
 
 /**
- * This tab's memory. Each make play has a new address, so a new tab continues
- * from the latest memory of any tab.
+ * This tab's memory. A new tab continues from the tab that was used last, and
+ * its Undo ends with the moves of the others.
  * @returns {{memory: Memory, notice?: string}}
  */
 export function recall() {
   const place = { text: setup.text ?? "", line: setup.line };
   const fresh = { start: place.text, now: { place }, earlier: [] };
   if (setup.steps) return { memory: fresh };
-  const own = parse(sessionStorage.getItem(location.pathname));
+  /** @type {Memory | null} */
+  const own = JSON.parse(sessionStorage.getItem(location.pathname) ?? "null");
   if (own) return { memory: own };
-  const latest = parse(localStorage.getItem(LATEST));
+  const memories = setup.memories ?? [], latest = memories.at(-1);
   if (!latest) return { memory: fresh };
-  const { start, now, earlier } = latest;
-  if (now.place.text === start && !now.draft) return { memory: { ...fresh, earlier } };
-  if (start === place.text) {
-    return { memory: { start, now, earlier: [...earlier, fresh.now] },
-      notice: "These are your moves from last time. Undo returns to the start." };
+  const known = [latest.now, ...latest.earlier];
+  const others = memories.filter(hasMoves).map(({ now }) => now).filter(({ place: { text }, draft }) =>
+    !known.some((moment) => moment.place.text === text && (!draft || moment.draft === draft)));
+  const earlier = [...others, ...latest.earlier];
+  const more = others.length ? "Undo also leads to the moves of your other tabs." : "";
+  if (!hasMoves(latest)) return { memory: { ...fresh, earlier }, notice: more };
+  if (latest.start === place.text) {
+    return { memory: { ...latest, earlier }, notice: `These are your moves from last time. ${more}` };
   }
-  return { memory: { ...fresh, earlier: [...earlier, now] }, notice: "Undo brings back your moves from last time." };
+  return { memory: { ...fresh, earlier: [...earlier, latest.now] },
+    notice: `Undo brings back your moves from last time. ${more}` };
 }
 
-/** @param {Memory} memory */
-export function remember(memory) {
-  if (setup.steps) return;
+/**
+ * Resolves with an error message, or with "".
+ * @param {Memory} memory
+ * @param {boolean} isUsersChange Only that makes this the tab that was used last.
+ */
+export async function remember(memory, isUsersChange) {
+  if (setup.steps) return "";
   /** @type {Moment[]} */
   const earlier = [];
   let characters = 0;
@@ -47,7 +60,22 @@ export function remember(memory) {
     characters += moment.place.text.length + (moment.draft?.length ?? 0);
     if (characters <= MAX_CHARACTERS) earlier.unshift(moment);
   }
-  const text = JSON.stringify({ ...memory, earlier });
-  sessionStorage.setItem(location.pathname, text);
-  localStorage.setItem(LATEST, text);
+  sessionStorage.setItem(location.pathname, JSON.stringify({ ...memory, earlier }));
+  if (!isUsersChange) return "";
+  unsent = { ...memory, earlier };
+  sending = sending.then(send);
+  return sending;
+}
+
+/** Of the changes that came during one request, the next sends only the last. */
+async function send() {
+  const memory = unsent;
+  unsent = undefined;
+  if (!memory) return "";
+  try {
+    const reply = await fetch("remember", { method: "POST", body: JSON.stringify({ tab: TAB, memory }) });
+    return String((await reply.json()).error ?? "");
+  } catch {
+    return ""; // The next move says that the playground does not answer.
+  }
 }
