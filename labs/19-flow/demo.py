@@ -195,16 +195,16 @@ _BACKLOG = Story(
     "A fast producer and two slow consumers",
     [Step("@1 plain 0 2; @1 produce 0 100000 pause 50; @2 consume 0 100000 "
           "pause 250",
-          "Node 1 sends up to 20 items per second to node 2 in plain calls, "
-          "and node 2 takes 4. Every call succeeds, so nothing slows node 1, "
-          "and the backlog climbs.", [_has_backlog(2, b"plain", 24)]),
+          "Node 1 sends items to node 2 in plain calls, up to five times as "
+          "fast as node 2 takes them. Every call succeeds, so nothing slows "
+          "node 1, and the backlog climbs.", [_has_backlog(2, b"plain", 24)]),
      Step("@1 open 1 3 8; @1 produce 1 100000 pause 50; @3 consume 1 100000 "
           "pause 250",
           "Node 3 is just as slow, but gets its items through a flow with a "
           "window of 8. This producer waits for credit, so the second backlog "
           "stays flat.",
           [_has_backlog(3, b"flow", 7, 8), _has_backlog(2, b"plain", 120)])],
-    is_exact=True, needs_full_speed=True, tab="Chart", setup=_DIALLED,
+    is_exact=True, needs_fast_links=True, tab="Chart", setup=_DIALLED,
     cues=_CUES)
 
 _SILENCE = Story(

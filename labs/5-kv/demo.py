@@ -205,7 +205,7 @@ _SLOW_DISK = Story("The slow disk", [
          "All disks are fast again, and so are the writes.", [_FAST]),
     Step("load 0", "Every acknowledged write has been read back.",
          [load_was_intact()]),
-], nodes=5, is_exact=True, needs_full_speed=True, tab="Chart")
+], nodes=5, is_exact=True, needs_fast_links=True, tab="Chart")
 
 DEMO = LabDemo(
     what="a key-value store",

@@ -1,4 +1,4 @@
-"""The faults of the network and the disks that are in force.
+"""The faults that are in force: of the network, the disks and the lab's own.
 
 Every picture, the chart and the replies to commands describe them from this
 one list, so that none of them can omit a fault.
@@ -13,13 +13,13 @@ from ..observed.frames import method_name
 from ..reports.lanes import Faults, Link, links_text
 from .words import listed
 
-CUT, DELAY, DROPS, DISK = "cut", "delay", "drops", "disk"
+CUT, DELAY, DROPS, DISK, OWN = "cut", "delay", "drops", "disk", "fault"
 _MOST_WORDS = 2  # in a summary
 
 
 @dataclass(frozen=True)
 class Fault:
-    kind: str             # CUT, DELAY, DROPS or DISK
+    kind: str             # CUT, DELAY, DROPS, DISK or OWN
     label: str            # for a node that has it: "delay +150 ms"
     text: str             # in full: "node 2: delay +150 ms"
     nodes: Sequence[int]  # those that show it
@@ -27,8 +27,10 @@ class Fault:
 
 
 def in_force(network: Faults, delays_ms: Mapping[int, int],
-             disks_ms: Mapping[int, int]) -> list[Fault]:
-    """`delays_ms` and `disks_ms` have what was added at each node."""
+             disks_ms: Mapping[int, int], own: Mapping[int, str] = {}
+             ) -> list[Fault]:
+    """`delays_ms` and `disks_ms` have what was added at each node, and `own`
+    what a lab's command has done to it."""
     found = _cuts(network)
     for delay_ms, nodes in _nodes_by_value(delays_ms).items():
         links = [link for link in network.links if set(link) & set(nodes)]
@@ -43,6 +45,8 @@ def in_force(network: Faults, delays_ms: Mapping[int, int],
                                links))
     for delay_ms, nodes in _nodes_by_value(disks_ms).items():
         found.append(_at_nodes(DISK, f"disk +{delay_ms} ms", nodes, ()))
+    for node, label in sorted(own.items()):
+        found.append(_at_nodes(OWN, label, [node], ()))
     return found
 
 
@@ -94,7 +98,8 @@ def at(faults: Sequence[Fault], nodes: Collection[int]) -> list[Fault]:
 
 def summary(faults: Sequence[Fault]) -> str:
     """A few words, where there is no room for more."""
-    kinds = list(dict.fromkeys(fault.kind for fault in faults))
+    kinds = list(dict.fromkeys(
+        fault.label if fault.kind == OWN else fault.kind for fault in faults))
     if len(kinds) > _MOST_WORDS:
         return f"{len(faults)} faults"
     return ", ".join(kinds)

@@ -47,7 +47,7 @@ class Scene:
     delays_ms: Dict[int, int] = field(default_factory=dict)  # added to a node's links
 
     def in_force(self) -> List[Fault]:
-        return in_force(self.faults, self.delays_ms, self.disk_ms)
+        return in_force(self.faults, self.delays_ms, self.disk_ms, self.overview.faults)
 
     def role(self, node: int) -> str:
         """One word."""
@@ -110,7 +110,8 @@ def _link_faults(faults: Faults, node: int) -> List[str]:
 
 def faults_text(scene: Scene, node: int) -> str:
     disk = f"; disk +{scene.disk_ms[node]} ms" if scene.disk_ms.get(node) else ""
-    return (", ".join(_link_faults(scene.faults, node)) or "fine") + disk
+    own = f"; {scene.overview.faults[node]}" if node in scene.overview.faults else ""
+    return (", ".join(_link_faults(scene.faults, node)) or "fine") + disk + own
 
 
 def _cell(scene: Scene, node: int, column: Column) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from typing import Any, List, Optional, Sequence
 
@@ -64,7 +65,7 @@ def shown(reply: Any, depth: int = 0) -> str:
 
 def brief(text: str) -> str:
     """A shown reply in one line; of an error, only its code."""
-    words = text.split()
+    words = re.sub(r"\n(?! *\d+\) )", "; ", text).split()  # Items have numbers.
     return " ".join(words[:2] if words[:1] == ["(error)"] else words[:20])
 
 

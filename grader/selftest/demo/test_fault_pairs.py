@@ -88,7 +88,7 @@ class Cluster:
     """The demo's cluster without processes."""
 
     order, _send = DemoCluster.order, DemoCluster._send
-    _link_slow = 1
+    _link_slow, _lab_faults = 1, {}
     pace = SimpleNamespace(slow=lambda: 1, campaign_s=lambda node: None)
 
     def __init__(self, count):

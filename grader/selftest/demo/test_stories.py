@@ -3,7 +3,8 @@ steps describes, whatever a visitor typed before. A story that does not get
 there says what happened.
 
     SEED=2 make test ARGS=stories     other commands before each story
-    LABS=kv make test ARGS=stories    all of a lab's stories in slow motion
+    LABS=kv make test ARGS=stories    all of a lab's stories in slow motion,
+                                      and while the speed changes
 """
 
 import asyncio
@@ -32,7 +33,7 @@ from full_run import IS_FULL
 from paths import ROOT
 from store_client import wait_until
 
-SLOW = 66
+SLOW = 70
 LABS = [path.parent.name.partition("-")[2]
         for path in sorted(ROOT.glob("labs/*/demo.py"))]
 # Longer than a leader takes to step down with step_down_ms=0.
@@ -40,7 +41,9 @@ PAUSE_S = 7.0
 # This lab repeats the stories of kv, so they run with a leader of either kind.
 OPTIONS = {"membership": ("--with", "step_down_ms=0")}
 FAULTS = "partition", "pause", "incrby bob"
-SLOW_SAMPLE = ("flow", 1), ("paxos", 1)
+SLOW_SAMPLE = ("flow", 2), ("paxos", 1)
+CHANGING_SAMPLE = ("flow", 1), ("paxos", 2)
+SPEEDS = "full", "1/2", "full", "1/3"
 SEED = os.environ.get("SEED", "1")
 
 
@@ -54,12 +57,13 @@ class Stories(unittest.TestCase):
         demo.until("`help` lists")
         return demo
 
-    def play(self, demo, lab, stories, is_slow=False):
-        """Plays them in turn, each after some random commands, or else in slow
-        motion. `stories` has their numbers too."""
+    def play(self, demo, lab, stories, speeds=()):
+        """Plays them in turn, each after some random commands, or else at the
+        speeds, which take turns. `stories` has their numbers too."""
         rng = random.Random(f"{SEED} {lab}")
+        changes = (f"speed {speed}" for speed in itertools.cycle(speeds))
         for number, story in stories:
-            for line in ["speed slow"] if is_slow \
+            for line in [next(changes)] if speeds \
                     else visit(lab, rng, 10 if IS_FULL else 3):
                 if IS_FULL or not line.startswith("load"):  # It is expensive.
                     demo.type(line)
@@ -75,10 +79,19 @@ class Stories(unittest.TestCase):
                 if story.name == "Figure 8" and at == 5:
                     # After a long pause, as many entries for the time follow.
                     demo.type(*["set other 1"] * 15)
-                if any(word in step.line for word in FAULTS):
+                if speeds[1:]:  # while the step is read
+                    demo.type(next(changes))
+                if any(word in step.line for word in FAULTS) \
+                        or story.holds_clock and speeds[1:]:
                     time.sleep(PAUSE_S)
                 demo.type("story next")
+                if speeds[1:]:  # while the next one runs
+                    demo.type(f"speed {rng.choice(speeds)}")
             demo.until("^The scenario has ended")
+            if speeds == ("slow",):
+                demo.type("speed")
+                demo.until("runs at 1/5 speed, over slow links")
+                self.assertNotIn("the cluster runs at full speed", demo.said)
         demo.type("quit")
         self.assertEqual(demo.end(), 0)
         self.assertNotIn("Safety rule", "\n".join(demo.said))
@@ -119,14 +132,20 @@ class Stories(unittest.TestCase):
         self.assertFalse(suspects(State({5: NodeState("silent")})))
 
     def test_every_story_is_true(self):
-        self.play_all(lambda name: True, False)
+        self.play_all(lambda name: True, ())
 
     def test_every_story_is_true_in_slow_motion(self):
+        self.play_some(SLOW_SAMPLE, ("slow",))
+
+    def test_every_story_is_true_while_the_speed_changes(self):
+        self.play_some(CHANGING_SAMPLE, SPEEDS)
+
+    def play_some(self, sample, speeds):
         named = os.environ.get("LABS", "").split()
         self.play_all(lambda name: name[0] in named if named
-                      else IS_FULL or name in SLOW_SAMPLE, True)
+                      else IS_FULL or name in sample, speeds)
 
-    def play_all(self, is_chosen, is_slow):
+    def play_all(self, is_chosen, speeds):
         # Labs are loaded before any thread starts: loading is not thread-safe.
         stories = {lab: [(number, story) for number, story
                          in enumerate(find(ROOT / "labs", lab).stories, 1)
@@ -135,7 +154,7 @@ class Stories(unittest.TestCase):
             plays = {lab: pool.submit(self.play,
                                       self.start("--lab", lab,
                                                  *OPTIONS.get(lab, ())),
-                                      lab, stories[lab], is_slow)
+                                      lab, stories[lab], speeds)
                      for lab in LABS if stories[lab]}
             for lab, play in plays.items():
                 with self.subTest(lab=lab):

@@ -156,7 +156,19 @@ class Labs(unittest.TestCase):
         shown = find(ROOT / "labs", "mapreduce").overview({
             node: NodeReport(1, 0, True, [], answer)
             for node, answer in enumerate(([], [1], [200]), 2)})
-        self.assertEqual(labels(shown.tags), {4: ["200× slower/red"]})
+        self.assertEqual(shown.faults, {4: "200× slower"})
+
+    def test_a_worker_that_is_cut_off_counts_as_silent(self):
+        def report(node, cut_off):
+            replies = [[1, 1, 1000, 1000, 2, 3]] if node == 1 else [[1], []]
+            return NodeReport(1, 0, True, replies, cut_off=cut_off, at_s=1)
+
+        overview = copy.deepcopy(find(ROOT / "labs", "mapreduce").overview)
+        shown = overview({1: report(1, [3]), 2: report(2, [3]),
+                          3: report(3, [1, 2])})
+        self.assertEqual({node: [bar.tag.label for bar in bars] for node, bars
+                          in shown.timeline.bars.items()},
+                         {2: [], 3: ["no answer"]})
 
     def test_a_key_is_tagged_in_the_group_that_serves_it(self):
         shown = find(ROOT / "labs", "sharding").overview({

@@ -302,7 +302,7 @@ class Playground(unittest.TestCase):
                 seen = []
                 for _ in range(4):
                     seen.append("".join(role[0] for role in self.roles()))
-                    page.tap("#undo")
+                    page.press("u")
         self.assertEqual(seen, ["ccf", "cff", "fff", "ffc"])
 
     def test_a_puzzle_with_broken_code_behaves_like_free_play(self):
