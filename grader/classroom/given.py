@@ -5,6 +5,8 @@ until a download has another upload of that student.
 
     RESULTS/given/STUDENT/files/UPLOAD/    the files
     RESULTS/given/STUDENT/given.json       the upload that they replace
+    RESULTS/given/.STUDENT.json            the same, and a digest of all files
+                                           that were given, to undo them
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from .intake.entries import Entry
 from .intake.platforms import Said
 from .marks import partners
 from .reports.inputs import Inputs, everyone
-from .results import pending, store, summary
+from .results import history, pending, staff_files, store, summary
 from .results.records import Person, from_json
 from .results.store import Graded
 from .roster import identity, matching
@@ -55,7 +57,11 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
         row = Graded(entries.plain(name), inputs.results)
     place = inputs.results / GIVEN / row.student
     entry = _entry(place, row)
-    replaced = row.upload.is_given and _replaced(place)
+    log_path = place.with_name(f".{place.name}.json")
+    log = store.read_json(log_path) or {}
+    replaced = _replaced(place) if row.upload.is_given else None
+    if row.upload.is_given and log and not replaced:  # They were deleted.
+        replaced = Graded.of(place.name, place, log["for"])
     if not replaced:
         replaced = entry.row(inputs.results)
         replaced.upload.digest = row.upload.digest or ""
@@ -72,6 +78,9 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
         store.write_json(made / _RECORD, replaced.facts())
         privacy.grant(made, place)
         store.settle(made, place, None)
+    store.write_json(log_path, {"for": replaced.facts(), "digests": sorted({
+        *log.get("digests", ()), unpack.fingerprint(entry.paths)})})
+    _forget_undone(inputs.results)
     print(f"These files count for {identity.label(row)}"
           + (", with the time of the upload that they replace"
              if replaced.upload.digest else "")
@@ -81,6 +90,7 @@ def add(paths: Sequence[pathlib.Path], name: str, inputs: Inputs,
 
 def applied(found: Sequence[Entry], inputs: Inputs) -> list[Entry]:
     """A download's entries, with the given files that still count."""
+    _forget_undone(inputs.results)
     by_student = {entry.student: entry for entry in found}
     for place in on_disk.children(inputs.results / GIVEN):
         if place.name.startswith(".") or not (replaced := _replaced(place)):
@@ -94,6 +104,32 @@ def applied(found: Sequence[Entry], inputs: Inputs) -> list[Entry]:
                 unpack.fingerprint(upload.paths) == replaced.upload.digest:
             by_student[entry.student] = entry
     return list(by_student.values())
+
+
+def _forget_undone(results: pathlib.Path) -> None:
+    """Given files that were deleted or replaced are no attempt of a student,
+    so their results and records go."""
+    with store.locked(results, "attempts"):
+        rows = [row for row in store.read_all_meta(results)
+                if row.upload.is_given]
+        undone = {row.upload.digest for row in rows}
+        for path in (results / GIVEN).glob(".*.json"):
+            undone.update(store.read_json(path)["digests"])
+        for place in on_disk.children(results / GIVEN):
+            if not place.name.startswith(".") and (old := _replaced(place)):
+                undone.discard(unpack.fingerprint(_entry(place, old).paths))
+        if not undone:
+            return
+        history.write(results, {
+            student: [record for record in records
+                      if record.upload not in undone]
+            for student, records in history.read(results).items()})
+        for row in rows:
+            if row.upload.digest in undone:
+                empty = tempfile.mkdtemp(dir=results, prefix=".")
+                staff_files.replace_results(
+                    pathlib.Path(empty), row.folder,
+                    results / store.EARLIER / row.student)
 
 
 def _row_of(name: str, inputs: Inputs, labs: Sequence[str]) -> Graded:

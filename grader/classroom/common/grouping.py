@@ -95,6 +95,10 @@ _SUMMARIES: dict[str, tuple[str, str]] = {
     "changed-maximum": (
         "the maximum has changed since these overrides were written. Update "
         "them", "{0}: {1}, now of {2:g}"),
+    "override-outlived": (
+        "these overrides were made for an earlier upload with another score. "
+        "Change or remove them", "{0}: {1} is set to {2:g}, was {3:g}, and is "
+        "now {4:g}"),
     "override-was": (
         "these scores have changed since their overrides were written. Review "
         'each override and update "was"', "{0}: {1} was {2:g}, and is {3:g}"),

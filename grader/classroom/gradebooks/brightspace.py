@@ -9,39 +9,46 @@ Brightspace imports every grade item in a file, so ours has only one.
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 from ..common import cells
+from ..common.sheet import Row
 from ..common.trouble import Trouble
+from ..marks.scaling import Request
+from ..reports.decision import Upload
 from ..reports.standing import Class
 from ..roster import columns
 from ..roster.people import BRIGHTSPACE_END, Roster
 from . import canvas, posting
-from .posting import Filled, Posted, Request
+from .posted import Posted
+from .posting import Draft
 
 _ITEM = re.compile(r"(?P<name>.+?)\s+Points\s+Grade\s*(<.*>)?", re.I | re.S)
 _MAXIMUM = re.compile(r"Max\s*Points\s*:?\s*([\d.,]+)", re.I)
 
 
-def fill(roster: Roster, told: Class, request: Request, posted: Posted
-         ) -> Filled:
-    """Sets the grades of all who are known. Raises Trouble."""
-    assert roster.sheet is not None
+def draft(roster: Roster, told: Class, request: Request, posted: Posted
+          ) -> Draft:
+    """Raises Trouble."""
     if request.missing and cells.number(request.missing) is None:
         raise Trouble(f"Brightspace cannot import {request.missing}; "
                       "give a number for missing work")
-    target, headings = find_column(roster, request.column), roster.headings()
-    filled = posting.fill(roster, target, maximum(roster, target), told,
+    target = find_column(roster, request.column)
+    found = posting.draft(roster, target, maximum(roster, target), told,
                           request, posted)
-    filled.notes.insert(0, f"Brightspace column: '{headings[target]}'")
-    end = list(map(columns.letters, headings)).index(BRIGHTSPACE_END)
-    kept = sorted({*roster.uses, target} - {end}) + [end]
-    roster.sheet.rows[:] = [roster.sheet.rows[roster.header],
-                            *(person.row for person in roster.people)]
-    for row in roster.sheet.rows:
-        row.cells = [row.cells[at] if at < len(row.cells) else ""
-                     for at in kept]
-    filled.data = roster.sheet.data()
-    return filled
+    return replace(found, lines=[
+        f"Brightspace column: '{roster.headings()[target]}'", *found.lines])
+
+
+def upload(draft: Draft) -> Upload:
+    roster = draft.roster
+    assert roster.sheet is not None
+    end = list(map(columns.letters, roster.headings())).index(BRIGHTSPACE_END)
+    kept = sorted({*roster.uses, draft.column} - {end}) + [end]
+    rows = [roster.sheet.rows[roster.header], *map(draft.row, draft.written())]
+    return posting.upload(draft, [
+        Row([row.cells[at] if at < len(row.cells) else "" for at in kept])
+        for row in rows])
 
 
 def find_column(roster: Roster, wanted: str | None) -> int:

@@ -8,30 +8,38 @@ only one: the others' grades may have changed since the export.
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import List, Mapping, Optional
 
 from ..common import cells
+from ..common.sheet import Row
 from ..common.trouble import Trouble
+from ..marks.scaling import Request
+from ..reports.decision import Upload
 from ..reports.standing import Class
 from ..roster.people import Roster
 from . import posting
-from .posting import Filled, Posted, Request
+from .posted import Posted
+from .posting import Draft
 
 
-def fill(roster: Roster, told: Class, request: Request, posted: Posted) -> Filled:
-    """Sets the grades of all who are known. Trouble."""
-    assert roster.sheet is not None
+def draft(roster: Roster, told: Class, request: Request, posted: Posted) -> Draft:
+    """Trouble."""
     target = find_column(roster, request.column)
-    filled = posting.fill(roster, target, maximum(roster, target), told,
-                          request, posted)
-    filled.notes.insert(0, f"Canvas column: '{roster.headings()[target]}'")
-    section = roster.headings().index("Section")
-    kept = {*range(section + 1), *roster.uses} - set(_assignments(roster))
-    for row in roster.sheet.rows[roster.header:]:
-        row.cells = [cell for at, cell in enumerate(row.cells)
-                     if at in kept or at == target]
-    filled.data = roster.sheet.data()
-    return filled
+    found = posting.draft(roster, target, maximum(roster, target), told, request, posted)
+    return replace(found, lines=[f"Canvas column: '{roster.headings()[target]}'", *found.lines])
+
+
+def upload(draft: Draft) -> Upload:
+    roster, headings = draft.roster, draft.roster.headings()
+    assert roster.sheet is not None
+    header, *others = roster.sheet.rows[roster.header:]
+    rows = [header, *(row for row in others if not row.value(headings.index("ID"))),
+            *map(draft.row, draft.written())]
+    kept = {*range(headings.index("Section") + 1), *roster.uses} - set(_assignments(roster))
+    kept.add(draft.column)
+    return posting.upload(draft, roster.sheet.rows[:roster.header] + [
+        Row([cell for at, cell in enumerate(row.cells) if at in kept]) for row in rows])
 
 
 def _assignments(roster: Roster) -> List[int]:

@@ -1,192 +1,255 @@
-"""Writes grades into a gradebook file, and remembers which ones it wrote.
+"""Puts a lab's grades into one column of a gradebook.
 
-An empty cell is filled. A cell that holds a grade which we wrote earlier is
-updated. Any other cell was entered by hand and stays. RESULTS/posted.json
-records our values, and a digest of the grades that each file was made from, so
-that a file is deleted as soon as it is out of date.
+A platform imports every row of a file, even one with an empty or old cell. So
+our file has only the rows that it is meant to change.
 """
 
 from __future__ import annotations
 
-import hashlib
-import pathlib
-from dataclasses import dataclass, field
-from typing import Any, Sequence
-
-from basics import on_disk
+import copy
+from dataclasses import dataclass, replace
+from typing import AbstractSet, Mapping, Sequence
 
 from ..common.notice import Names, Notice, notice
+from ..common.sheet import Row
 from ..common.trouble import Trouble
-from ..ledger.postings import Posting, Request
+from ..ledger.postings import Posting, Proposal
 from ..marks import deadlines
 from ..marks.marks import Mark
 from ..marks.overrides import EXCUSED
+from ..marks.scaling import Request, scaled
+from ..reports.decision import Upload
 from ..reports.standing import Class
-from ..results import store
-from ..results.store import Graded
 from ..roster import enrollment, matching
 from ..roster.identity import label, named
-from ..roster.people import (BRIGHTSPACE, CANVAS, MOODLE, UNASSIGNED, Person,
-                             Roster)
+from ..roster.people import CANVAS, MOODLE, UNASSIGNED, Person, Roster
+from .cell import Cell, meaning
+from .posted import Posted
 
-PLATFORMS = (CANVAS, MOODLE, BRIGHTSPACE)
-
-
-@dataclass
-class Filled:
-    """The new file, and what the instructor should know about it."""
-
-    data: bytes = b""
-    count: int = 0  # of the cells that changed
-    warnings: list[Notice] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
-    ours: list[tuple[Person, Graded, Mark]] = field(default_factory=list)
-    cells: dict[str, str] = field(default_factory=dict)  # by student
-    posting: Posting = Posting("", None, None)
+_MAX_REPEATED = 20  # names in the line about grades that are written again
 
 
-class Posted:
-    """RESULTS/posted.json."""
+@dataclass(frozen=True)
+class Draft:
+    """A column with every grade. Its warnings may put some in doubt."""
 
-    def __init__(self, results: pathlib.Path):
-        self._results = results
-        self._data: dict[str, Any] = \
-            store.read_json(results / store.POSTED) or {}
+    roster: Roster
+    column: int
+    posting: Posting
+    cells: Sequence[Cell]
+    absent: Sequence[Cell]  # of those who submitted nothing
+    warnings: Sequence[Notice]
+    lines: Sequence[str]
+    comments: Sequence[Cell] = ()  # Moodle's
 
-    def path(self, platform: str) -> pathlib.Path:
-        return self._results / f"{platform}.csv"
+    def proposal(self) -> Proposal:
+        cells = [cell for cell in self.cells if cell.student]
+        return Proposal(
+            self.posting, {cell.student: cell.result for cell in cells},
+            {cell.student: cell.possible for cell in cells if cell.new})
 
-    def values(self, column: str) -> dict[str, list[str]]:
-        """Person's number -> our values that the platform may hold now."""
-        found: dict[str, list[str]] = \
-            self._data.setdefault("values", {}).setdefault(column, {})
-        return found
+    def without(self, students: AbstractSet[str]) -> Draft:
+        def others(cells: Sequence[Cell]) -> list[Cell]:
+            return [cell for cell in cells if cell.student not in students]
 
-    def old_grade(self, student: str) -> float | None:
-        """Usable once: after that, values() knows better."""
-        found: float | None = \
-            self._data.get("old_grades", {}).pop(student, None)
-        return found
+        return replace(self, cells=others(self.cells),
+                       absent=others(self.absent),
+                       comments=others(self.comments))
 
-    def write(self, platform: str, data: bytes, told: Class) -> None:
-        self._data[platform] = _digest(told)
-        self._data[f"{platform}: dropped"] = _dropped(told)
-        self._data[f"{platform}: doubted"] = sorted(told.doubted)
-        store.write_json(self._results / store.POSTED, self._data)
-        store.write_bytes(self.path(platform), data)
+    def written(self) -> list[Cell]:
+        """In the order of the export."""
+        return sorted((cell for cell in self.cells if cell.is_written),
+                      key=lambda cell: cell.person.line)
 
-    def remove_stale(self, told: Class | None,
-                     spared: Sequence[pathlib.Path | None] = ()
-                     ) -> list[str]:
-        """Deletes the files that were made from other grades than told's,
-        except inputs of this command. Returns their platforms."""
-        inputs = [path.resolve() for path in spared if path]
-        stale = [one for one in PLATFORMS if on_disk.exists(self.path(one))
-                 and self.path(one).resolve() not in inputs
-                 and (told is None or not self._is_current(one, told))]
-        for platform in stale:
-            self.path(platform).unlink()
-        return stale
-
-    def _is_current(self, platform: str, told: Class) -> bool:
-        """A file may have a grade for missing work, which the digest omits."""
-        dropped = _dropped(told)
-        left_out = self._data.get(f"{platform}: doubted", ())
-        return self._data.get(platform) == _digest(told) \
-            and self._data.get(f"{platform}: dropped", dropped) == dropped \
-            and told.doubted.issubset(left_out)
+    def row(self, cell: Cell) -> Row:
+        row = Row(list(cell.person.row.cells))
+        row.set(self.column, cell.result)
+        return row
 
 
-def _dropped(told: Class) -> list[str]:
-    return sorted(one.student for one in told.dropped)
+def _key(roster: Roster, column: int) -> str:
+    """In posted.json."""
+    return f"{roster.kind}: {roster.headings()[column]}"
 
 
-def _digest(told: Class) -> str:
-    return hashlib.sha256(repr([
-        (one.student, one.final, one.max_score, str(one.pending or ""),
-         one.steps)
-        for one in told.all_marks.values()
-        if one.pending or not one.is_missing
-    ]).encode()).hexdigest()
-
-
-def fill(roster: Roster, column: int, most: float | None, told: Class,
-         request: Request, posted: Posted) -> Filled:
-    """Sets the cells of one column. most is the platform's maximum."""
-    sheet, platform = roster.sheet, roster.kind.title()
-    assert sheet is not None
-    filled = Filled()
-    _check_maximum(filled, platform, most, told, request.scale)
-    values = posted.values(f"{roster.kind}: {roster.headings()[column]}")
+def draft(roster: Roster, column: int, most: float | None, told: Class,
+          request: Request, posted: Posted) -> Draft:
+    """`most` is the platform's maximum. Raises Trouble."""
+    platform = roster.kind.title()
+    warnings, lines = _about_maximum(platform, most, told, request.scale)
     found = matching.match(roster, [*told.rows, *told.dropped])
-    cells = _Cells(column, values, filled)
-    absent, waiting = list(filter(enrollment.is_student, found.absent)), []
-    has_old_grade = False
-    for one in told.rows:
-        person, mark = found.people.get(one.student), told.mark_of(one.student)
-        if person is None or mark.excused and \
-                person.row.value(column) == UNASSIGNED:
+    filler = _Filler(roster, column, most, request, posted)
+    cells = {row.student: filler.of_student(found.people[row.student],
+                                            told.mark_of(row.student))
+             for row in told.rows if row.student in found.people}
+    unknown = [filler.of_absent(filler.cell(person, ""))
+               for person in found.absent if enrollment.is_student(person)]
+    absent, waiting = list(unknown), []
+    for row in told.rows:
+        cell, mark = cells.get(row.student), told.mark_of(row.student)
+        if cell is None:
             continue
-        if mark.pending:
-            there = person.row.value(column)
-            has_old_grade |= bool(there)
-            waiting.append(
-                label(one) + (f", whose cell has {there}" if there else ""))
-        elif one.student in told.doubted:
-            continue
-        elif mark.is_missing:
-            absent.append(person)
-        elif mark.excused and roster.kind == CANVAS:
-            cells.set(person, EXCUSED)
-        elif mark.excused:  # Only Canvas's file can say so.
+        if mark.pending and cell.new is None:
+            waiting.append((label(row), cell.current))
+        elif mark.is_missing and not mark.pending:
+            absent.append(cell)
+        elif mark.excused and roster.kind != CANVAS \
+                and cell.exported != UNASSIGNED:
             warning = notice(
                 "excused-in-moodle", "{} is excused; exclude the grade in "
-                f"{platform}'s gradebook", label(one))
-            if person.row.value(column):
-                filled.warnings.append(warning)
+                f"{platform}'s gradebook", label(row))
+            if cell.current:
+                warnings.append(warning)
             else:
-                filled.notes.append(str(warning))
-        else:
-            factor = mark.factor_to(most) if request.scale and most else 1.0
-            old = posted.old_grade(one.student)
-            if old is not None and person.row.value(column):
-                values.setdefault(person.number, []).extend(
-                    sheet.number(old * each) for each in {1.0, factor})
-            if cells.set(person, sheet.number(mark.final * factor)):
-                filled.ours.append((person, one, mark))
-    strangers = [one for one in found.strangers
-                 if not one.person.dropped
-                 and not told.mark_of(one.student).is_missing]
-    if waiting and not has_old_grade:  # The warning about them says the rest.
-        filled.notes.append(f"not graded yet, so their cells in {platform} "
-                            f"stay empty: {'; '.join(waiting)}")
-        waiting = []
-    filled.warnings += found.doubts + [
-        notice(kind, template, where, names)
-        for kind, template, where, names in (
-            ("pending-cells", "not graded yet, so their cells in {} were not "
-             "changed: {}", platform, Names(waiting, ())),
-            ("not-in-gradebook", "not found in {}, so their grades were not "
-             "posted: {}", roster.name, named(*strangers)),
-            ("hand-entered", "these grades were entered by hand and were kept "
-             "(to replace one, empty its cell): {1}", platform,
-             Names(cells.kept, ())))
-        if names.labels]
-    _fill_absent(cells, absent, request.missing, filled)
-    filled.warnings += [
-        *_empty_sections(roster, absent), *_before_deadline(told)]
+                lines.append(str(warning))
+
+    names = [name + (f", whose cell has {value}" if value else "")
+             for name, value in waiting]
+    warnings += found.doubts
+    if any(value for _, value in waiting):
+        warnings.append(notice(
+            "pending-cells", "not graded yet, so their cells in {} were not "
+            "changed: {}", platform, Names(names, ())))
+    elif names:  # The warning about them says the rest.
+        lines.append(f"not graded yet, so their cells in {platform} stay "
+                     f"empty: {'; '.join(names)}")
+    strangers = [row for row in found.strangers if not row.person.dropped
+                 and not told.mark_of(row.student).is_missing]
+    if strangers:
+        warnings.append(notice(
+            "not-in-gradebook", "not found in {}, so their grades were not "
+            "posted: {}", roster.name, named(*strangers)))
+    warnings += [*_about_kept(platform, list(cells.values()),
+                              list(filter(filler.has_grade_for_work, absent))),
+                 *_empty_sections(roster, [cell.person for cell in absent]),
+                 *_before_deadline(told)]
     is_scaled = request.scale and any(mark.max_score != most
                                       for mark in told.present())
-    filled.posting = Posting(
+    posting = Posting(
         roster.headings()[column] if roster.kind != MOODLE else "",
-        most if is_scaled else None,
-        request.missing if absent else None)
-    filled.cells = {student: person.row.value(column)
-                    for student, person in found.people.items()}
-    if cells.updated:
-        filled.notes.append("updated grades that were posted earlier: "
-                            + "; ".join(cells.updated))
-    return filled
+        most if is_scaled else None, request.missing if absent else None)
+    return Draft(roster, column, posting, [*cells.values(), *unknown], absent,
+                 warnings, lines)
+
+
+class _Filler:
+    """Gives each cell of a column its new value."""
+
+    def __init__(self, roster: Roster, column: int, most: float | None,
+                 request: Request, posted: Posted):
+        self._roster, self._column, self._most = roster, column, most
+        self._request, self._posted = request, posted
+        self._key = _key(roster, column)
+
+    def cell(self, person: Person, student: str) -> Cell:
+        return Cell(person, student, person.row.value(self._column),
+                    self._posted.values(self._key).get(person.number, ()))
+
+    def of_student(self, person: Person, mark: Mark) -> Cell:
+        cell = self.cell(person, mark.student)
+        if mark.pending:  # An extension takes back the grade for no work.
+            has_no_work = mark.is_missing and not mark.is_held
+            return self._cleared(cell) if has_no_work else cell
+        if mark.is_missing:
+            return self.of_absent(cell)
+        if mark.excused:  # Only Canvas's file can say so.
+            can_excuse = self._roster.kind == CANVAS \
+                and cell.exported != UNASSIGNED
+            return replace(cell, new=EXCUSED) if can_excuse else cell
+        old = self._posted.old_grade(mark.student)
+        if old is not None and cell.exported:
+            forms = self._text(replace(mark, final=old)), f"{old:.10g}"
+            cell = replace(cell, ours=[*cell.ours, *(
+                form for form in forms
+                if meaning(form) == meaning(cell.exported))])
+        return replace(cell, new=self._text(mark))
+
+    def of_absent(self, cell: Cell) -> Cell:
+        """A missing grade stays posted when a later command omits it."""
+        if self._request.missing is not None:
+            return cell if cell.is_by_hand \
+                else replace(cell, new=self._request.missing)
+        if cell.student and self.has_grade_for_work(cell):
+            return self._cleared(cell)
+        return cell
+
+    def has_grade_for_work(self, cell: Cell) -> bool:
+        """Whether our last value was not the one for no submission."""
+        for_no_work = 0, meaning(self._posted.missing(self._key))
+        return bool(cell.possible) and meaning(cell.current) not in for_no_work
+
+    def _cleared(self, cell: Cell) -> Cell:
+        """Only Canvas takes an empty cell as a change."""
+        if self._roster.kind == CANVAS and cell.possible:
+            return replace(cell, new="")
+        return cell
+
+    def _text(self, mark: Mark) -> str:
+        assert self._roster.sheet is not None
+        return self._roster.sheet.number(self._request.value(mark, self._most))
+
+
+def _about_kept(platform: str, cells: Sequence[Cell], absent: Sequence[Cell]
+                ) -> list[Notice]:
+    """About the cells that contradict our grades after the import."""
+    by_hand = [f"{cell.person.name} ({cell.exported}, here {cell.new})"
+               for cell in cells if cell.new and not cell.has_our_grade]
+    warnings = [notice(
+        "hand-entered", "these grades were entered by hand and were kept "
+        "(to replace one, empty its cell): {1}", platform, Names(by_hand, ()))
+    ] if by_hand else []
+    return warnings + [
+        notice("posted-without-work", "{} has no submission, but keeps the "
+               "{} that was posted earlier; --missing replaces it",
+               cell.person.name, cell.current)
+        for cell in absent if cell.new is None]
+
+
+def values_after(cells: Sequence[Cell]) -> Mapping[str, Sequence[str]]:
+    """For posted.json."""
+    return {cell.person.number: cell.values_after() for cell in cells
+            if cell.new is not None and not cell.is_by_hand}
+
+
+def upload(draft: Draft, rows: Sequence[Row]) -> Upload:
+    """The file that consists of these rows."""
+    sheet = copy.copy(draft.roster.sheet)
+    assert sheet is not None
+    sheet.rows = list(rows)
+    key, missing = _key(draft.roster, draft.column), draft.posting.missing
+    return Upload(
+        sheet.data(), sum(bool(cell.new) for cell in draft.written()),
+        [*draft.lines, *_about_changes(draft)],
+        {key: values_after(draft.cells)}, {key: missing} if missing else {},
+        frozenset(cell.student for cell in draft.cells if cell.new))
+
+
+def _about_changes(draft: Draft) -> list[str]:
+    """Names each posted grade that the file replaces."""
+    updated, cleared, repeated = [], [], []
+    for cell in draft.written():
+        name = cell.person.name
+        if not cell.new:
+            cleared.append(f"{name} ({cell.current})")
+        elif cell.current and meaning(cell.current) != meaning(cell.new):
+            updated.append(f"{name} ({cell.current} to {cell.new})")
+        elif cell.exported and meaning(cell.exported) != meaning(cell.new):
+            updated.append(f"{name} ({cell.exported} to {cell.new})")
+        elif cell.current:
+            repeated.append(name)
+    if len(repeated) > _MAX_REPEATED:
+        repeated[_MAX_REPEATED:] = [f"{len(repeated) - _MAX_REPEATED} more"]
+    absent = [cell.person.name for cell in draft.absent if cell.new != ""]
+    what = "their cells were not changed (see --missing)" \
+        if draft.posting.missing is None \
+        else f"their empty cells were set to {draft.posting.missing}"
+    return [f"{text}: {'; '.join(names)}" for text, names in (
+        (f"{len(absent)} submitted nothing, and {what}", absent),
+        ("updated grades that were posted earlier", updated),
+        ("cleared grades that were posted earlier, because these students "
+         "have no work", cleared),
+        (f"{draft.roster.name} lacks these grades of an earlier file, so they "
+         "were written again", repeated)) if names]
 
 
 def _empty_sections(roster: Roster, absent: Sequence[Person]) -> list[Notice]:
@@ -220,25 +283,24 @@ def _before_deadline(told: Class) -> list[Notice]:
 def entered_by_hand(roster: Roster, column: int, most: float | None,
                     told: Class, posted: Posted) -> list[Notice]:
     """A warning for each cell of an export that contradicts a grade."""
-    cells = _Cells(column, posted.values(
-        f"{roster.kind}: {roster.headings()[column]}"), Filled())
+    filler = _Filler(roster, column, most, Request(), posted)
     found = []
     for student, person in matching.match(roster, told.rows).people.items():
-        mark, there = told.mark_of(student), person.row.value(column)
-        scaled = mark.final * (most or 0) / (mark.max_score or 1)
+        mark, cell = told.mark_of(student), filler.cell(person, student)
         equal = (EXCUSED, UNASSIGNED) if mark.excused else \
-            (mark.final, round(scaled, 2) if most else mark.final)
-        if not cells.is_ours(person) and _number(there) not in equal:
+            (mark.final, scaled(mark, most) if most else mark.final)
+        if cell.is_by_hand and meaning(cell.exported) not in equal:
             found.append(notice(
                 "hand-entered-total", "{} has {} in {}, but the term's "
                 'table counts {}; to change that, set the "total" in an '
-                "override", person.name, there, roster.kind.title(),
+                "override", person.name, cell.exported, roster.kind.title(),
                 mark.total, students=[student]))
     return found
 
 
-def _check_maximum(filled: Filled, platform: str, most: float | None,
-                   told: Class, scale: bool) -> None:
+def _about_maximum(platform: str, most: float | None, told: Class, scale: bool
+                   ) -> tuple[list[Notice], list[str]]:
+    """Warnings and other lines. Raises Trouble."""
     worth = max((mark.max_score for mark in told.marks), default=0.0)
     if scale and not most:
         raise Trouble("--scale needs the assignment's maximum points, but "
@@ -246,89 +308,19 @@ def _check_maximum(filled: Filled, platform: str, most: float | None,
                       f"{platform}, and export the file again with the "
                       "'Points Possible' row")
     if scale:
-        filled.notes.append(
-            f"--scale changed nothing: both maximums are {worth:g}"
-            if most == worth else
-            f"grades were scaled from {worth:g} to {most:g} points")
-    elif most is not None and most != worth:
-        filled.warnings.append(notice(
+        return [], [f"--scale changed nothing: both maximums are {worth:g}"
+                    if most == worth else
+                    f"grades were scaled from {worth:g} to {most:g} points"]
+    if most is not None and most != worth:
+        return [notice(
             "other-maximum", "the assignment has {:g} points in {} but {:g} "
             "here; add --scale, or change the maximum in {}", most, platform,
-            worth, platform))
-    else:
-        fewer = []
-        for row in told.graded:
-            mark = told.mark_of(row.student)
-            if mark.final and not mark.excused and mark.max_score < worth:
-                fewer.append(row)
-        if fewer:
-            filled.warnings.append(
-                notice("smaller-maximum",
-                       "the maximum of {} is less than {:g} points; "
-                       "add --scale",
-                       named(*fewer), worth))
-
-
-class _Cells:
-    """One column of a gradebook."""
-
-    def __init__(self, column: int, values: dict[str, list[str]],
-                 filled: Filled):
-        self.column = column
-        self._values = values
-        self._filled = filled
-        self.kept: list[str] = []
-        self.updated: list[str] = []
-
-    def is_ours(self, person: Person) -> bool:
-        """Whether the cell is empty or holds a value that we wrote."""
-        there = person.row.value(self.column)
-        return not there or _number(there) in map(
-            _number, self._values.get(person.number, ()))
-
-    def set(self, person: Person, text: str) -> bool:
-        """Returns whether the cell holds this grade now."""
-        there = person.row.value(self.column)
-        is_equal = _number(there) == _number(text)
-        if not self.is_ours(person):
-            if not is_equal:
-                self.kept.append(f"{person.name} ({there}, here {text})")
-            return is_equal
-        # Older values cannot come back, except by hand. Newer ones may be in
-        # files that have not been imported yet.
-        known = self._values.get(person.number, [])
-        start = list(map(_number, known)).index(_number(there)) if there else 0
-        self._values[person.number] = list(dict.fromkeys(
-            [*known[start:], text]))
-        if not is_equal:
-            person.row.set(self.column, text)
-            self._filled.count += 1
-            if there:
-                self.updated.append(f"{person.name} ({there} to {text})")
-        return True
-
-
-def _number(text: str) -> float | str:
-    """7, 7.00 and 7,0 are one grade; EX is no number."""
-    try:
-        return float(text.replace(",", "."))
-    except ValueError:
-        return text.upper()
-
-
-def _fill_absent(cells: _Cells, absent: Sequence[Person],
-                 missing: str | None, filled: Filled) -> None:
-    for person in absent:
-        if missing is not None and cells.is_ours(person):
-            cells.set(person, missing)
-        elif cells.is_ours(person) and _number(person.row.value(cells.column)):
-            filled.warnings.append(notice(
-                "posted-without-work", "{} has no submission, but keeps the "
-                "{} that was posted earlier; --missing replaces it",
-                person.name, person.row.value(cells.column)))
-    names = [one.name for one in absent]
-    if names:
-        what = "their cells were not changed (see --missing)" \
-            if missing is None else f"their empty cells were set to {missing}"
-        filled.notes.append(f"{len(names)} submitted nothing, and {what}: "
-                            + "; ".join(names))
+            worth, platform)], []
+    fewer = []
+    for row in told.graded:
+        mark = told.mark_of(row.student)
+        if mark.final and not mark.excused and mark.max_score < worth:
+            fewer.append(row)
+    return [notice("smaller-maximum",
+                   "the maximum of {} is less than {:g} points; add --scale",
+                   named(*fewer), worth)] if fewer else [], []

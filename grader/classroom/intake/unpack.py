@@ -41,9 +41,26 @@ MAX_TOLD = 20                  # findings of one submission
 # Of no use here, and at times huge. Nobody is told of these.
 _DROPPED = (".git", ".svn", ".hg", "build", "node_modules", "__MACOSX",
             "__pycache__", ".vscode", ".idea", ".cache")
+_BUILD = "build"  # `make submission` writes its archive there.
 _OF_FINDER = "._", ".DS_Store"  # macOS adds these files.
 _READ_AS_TEXT = (".md", ".txt", ".py")  # answers, and the tests of lab 12
 _ROOT = re.compile(r"\A([A-Za-z]:)?[\\/]+")
+
+
+def _is_dropped(parts: Sequence[str]) -> bool:
+    return any(one in _DROPPED or one.startswith(_OF_FINDER) for one in parts)
+
+
+def _has_archive_name(name: str) -> bool:
+    return name.lower().endswith(ENDS)
+
+
+def _archives_in_build(where: str, folders: Sequence[str]) -> List[pathlib.Path]:
+    """For a step of os.walk(), which does not enter build/."""
+    build = pathlib.Path(where, _BUILD)
+    if _BUILD not in folders or build.is_symlink() or not os.access(build, os.R_OK | os.X_OK):
+        return []
+    return [path for path in on_disk.children(build) if _has_archive_name(path.name)]
 
 
 class Refused(Trouble):
@@ -53,8 +70,10 @@ class Refused(Trouble):
 class Unpacked:
     """The folder that is filled, and what was left out on the way."""
 
-    def __init__(self, folder: pathlib.Path):
+    def __init__(self, folder: pathlib.Path, opens_build: bool = False):
         self.folder = folder
+        self.opens_build = opens_build  # whether the archives in build/ are kept
+        self.has_build = False
         self.findings: List[Note] = []
         self.broken: List[Broken] = []  # archives that gave nothing
         self.truncated: Set[pathlib.Path] = set()  # Only their first bytes were kept.
@@ -94,8 +113,11 @@ class Unpacked:
                 len(os.fsencode(one)) > MAX_NAME_BYTES for one in parts):
             self.tell(f"{shown} was ignored: its path is too long or too "
                       "deep")
-        elif not any(one in _DROPPED or one.startswith(_OF_FINDER)
-                     for one in parts):
+        elif parts[-2:-1] == [_BUILD] and _has_archive_name(parts[-1]):
+            self.has_build = True
+            if self.opens_build and not _is_dropped(parts[:-2] + parts[-1:]):
+                return parts[:-2] + parts[-1:]
+        elif not _is_dropped(parts):
             return parts
         return []
 
@@ -201,8 +223,22 @@ def unpack(entry: Entry, folder: pathlib.Path) -> List[str]:
 
 
 def unpacked(entry: Entry, folder: pathlib.Path) -> Unpacked:
-    folder.mkdir(parents=True)
-    into = Unpacked(folder)
+    """An archive in build/ counts only if nothing else has code."""
+    into = _filled(entry, Unpacked(folder))
+    if into.has_build and not _has_code(folder):
+        shutil.rmtree(folder)
+        into = _filled(entry, Unpacked(folder, opens_build=True))
+    if into.broken and not _has_code(folder):
+        raise Refused(*into.broken[0].args)
+    return into
+
+
+def _has_code(folder: pathlib.Path) -> bool:
+    return any(is_source(path.name) for path in on_disk.files_below(folder))
+
+
+def _filled(entry: Entry, into: Unpacked) -> Unpacked:
+    into.folder.mkdir(parents=True)
     attempt, paths = entry.attempt, entry.paths_of(entry.attempt)
     for path in paths:
         try:
@@ -216,8 +252,6 @@ def unpacked(entry: Entry, folder: pathlib.Path) -> Unpacked:
             if len(paths) == 1:
                 raise Refused(*error.args) from None
             into.give_up(error)
-    if into.broken and not any(is_source(path.name) for path in on_disk.files_below(folder)):
-        raise Refused(*into.broken[0].args)
     return into
 
 
@@ -226,9 +260,13 @@ def fingerprint(paths: Sequence[pathlib.Path]) -> str:
     digest = hashlib.sha256()
     for top in paths:
         files = [top] * on_disk.is_file(top)
+        built = []
         for where, folders, names in os.walk(top):
+            built += _archives_in_build(where, folders)
             folders[:] = sorted(set(folders) - set(_DROPPED))
             files += [pathlib.Path(where, name) for name in sorted(names)]
+        if built and not any(is_source(path.name) for path in files):
+            files += built
         for path in files[:MAX_MEMBERS]:
             digest.update(os.fsencode(path.relative_to(top.parent)) + b"\0")
             try:
@@ -276,6 +314,7 @@ def _copy_folder(top: pathlib.Path, into: Unpacked, apart: bool) -> None:
     for where, folders, names in os.walk(top, onerror=lambda error: into.give_up(
             Broken(denied.unreadable(error.filename) or error))):
         here = pathlib.Path(where)
+        names += [f"{_BUILD}/{path.name}" for path in _archives_in_build(where, folders)]
         folders[:] = sorted(set(folders) - set(_DROPPED))
         for name in sorted(names) + [one for one in folders
                                      if (here / one).is_symlink()]:

@@ -1,46 +1,87 @@
 """What, apart from the grades, decides the values that a gradebook gets.
 
---accept covers the request (column, scale and missing grade), and what each
-platform's file made of it. So an accepted grade is always posted as one value.
+--accept covers the request, and what each platform's file made of it. So an
+accepted grade is always posted as one value.
 """
 
 from __future__ import annotations
 
-from typing import Any, Mapping, NamedTuple
+import argparse
+from dataclasses import asdict, dataclass, fields, replace
+from typing import Any, Iterable, Mapping, Sequence
+
+from conclave.course.course_file import CourseFile
 
 from ..common import cells
+from ..marks.marks import Mark
+from ..marks.scaling import Request
+
+# Kit 1.23 stores these fields as lists, and reads nothing else.
+_LISTED_REQUEST = "column", "scale", "missing"
+_LISTED_POSTING = "column", "maximum", "missing"
 
 
-class Request(NamedTuple):
-    """--column, --scale and --missing, or the course's keys."""
+def request_of(options: argparse.Namespace, plan: CourseFile,
+               labs: Sequence[str]) -> Request:
+    """Options come first, then the lab's keys, then the course's."""
+    lab = plan.labs.get(labs[0]) if len(labs) == 1 else None
+    values: dict[str, Any] = {}
+    for key in fields(Request):
+        course = getattr(plan, key.name, key.default)
+        values[key.name] = getattr(options, key.name, None) or \
+            getattr(lab, key.name, course)
+    return Request(**values)
 
-    column: str | None = None
-    scale: bool = False
-    missing: str | None = None
 
-
-class Posting(NamedTuple):
+@dataclass(frozen=True)
+class Posting:
     """How one gradebook file was filled."""
 
-    column: str               # "" for Moodle, whose file has only one
+    column: str            # "" for Moodle, whose file has only one
     maximum: float | None  # None if no grade was scaled
     missing: str | None    # None if no student got it
 
 
-class Postings:
-    """The accepted request and postings. `data` is from as_json()."""
+@dataclass(frozen=True)
+class Proposal:
+    """What a platform would hold after a new file. The keys are students."""
 
-    def __init__(self, data: Mapping[str, Any]):
-        self.request = Request(*data.get("request", ()))
-        self.platforms = {name: Posting(*values) for name, values
-                          in data.get("platforms", {}).items()}
-        # Posting.maximum of each platform's last file, accepted or not.
-        self.maxima: dict[str, float | None] = data.get("maxima") or {
-            name: posting.maximum for name, posting in self.platforms.items()}
+    posting: Posting
+    cells: Mapping[str, str]
+    earlier: Mapping[str, Sequence[str]]  # our values that the file replaces
+
+
+@dataclass(frozen=True)
+class Postings:
+    """The accepted request and postings."""
+
+    request: Request
+    platforms: Mapping[str, Posting]
+    # Posting.maximum of each platform's last file, accepted or not.
+    maxima: Mapping[str, float | None]
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> Postings:
+        named = data.get("by_name") or {
+            "request": dict(zip(_LISTED_REQUEST, data.get("request", ()))),
+            "platforms": {name: dict(zip(_LISTED_POSTING, values)) for
+                          name, values in data.get("platforms", {}).items()}}
+        platforms = {name: Posting(**_known(Posting, values))
+                     for name, values in named["platforms"].items()}
+        return cls(Request(**_known(Request, named["request"])), platforms,
+                   data.get("maxima") or {name: posting.maximum for
+                                          name, posting in platforms.items()})
 
     def as_json(self) -> dict[str, Any]:
-        return {"request": self.request, "platforms": self.platforms,
-                "maxima": self.maxima}
+        return {
+            "request": [getattr(self.request, key) for key in _LISTED_REQUEST],
+            "platforms": {
+                name: [getattr(posting, key) for key in _LISTED_POSTING]
+                for name, posting in self.platforms.items()},
+            "maxima": self.maxima,
+            "by_name": {"request": asdict(self.request), "platforms": {
+                name: asdict(posting)
+                for name, posting in self.platforms.items()}}}
 
     def differences(self, platform: str, new: Posting, request: Request,
                     is_strict: bool) -> list[str]:
@@ -48,9 +89,9 @@ class Postings:
         cells that were never posted do not."""
         old = self.platforms.get(platform)
         if old is None:
-            return [f"--{name} was not accepted" for name, was, now
-                    in zip(Request._fields, self.request, request)
-                    if is_strict and was != now]
+            return [f"--{name} was not accepted" for name in _LISTED_REQUEST
+                    if is_strict
+                    and getattr(self.request, name) != getattr(request, name)]
         missing = old.missing or self.request.missing
         is_same = not new.missing or not (missing or is_strict) or \
             missing and cells.number(missing) == cells.number(new.missing)
@@ -62,11 +103,35 @@ class Postings:
             (not is_same, f"the missing grade was {missing or 'empty'} and "
              f"is now {new.missing}")) if differs]
 
-    def update(self, platform: str, new: Posting) -> None:
+    def revalued(self, marks: Iterable[Mark], request: Request,
+                 proposed: Iterable[Posting]) -> dict[str, tuple[str, str]]:
+        """The students to whom a request gives another value than the accepted
+        one does on the same scale, with both values."""
+        maxima = [posting.maximum for posting in
+                  (*proposed, *self.platforms.values())] or [None]
+        old, new = (replace(each, scale=True)
+                    for each in (self.request, request))
+        found: dict[str, tuple[str, str]] = {}
+        for mark in marks:
+            for maximum in maxima:
+                was, now = old.value(mark, maximum), new.value(mark, maximum)
+                if was != now:
+                    found.setdefault(mark.student, (f"{was:g}", f"{now:g}"))
+        return found
+
+    def with_files(self, proposed: Mapping[str, Posting]) -> Postings:
         """A missing grade stays posted when a later command omits it."""
-        old = self.platforms.get(platform, new)
-        self.platforms[platform] = new._replace(
-            missing=new.missing or old.missing)
+        platforms = dict(self.platforms)
+        for name, new in proposed.items():
+            platforms[name] = replace(
+                new, missing=new.missing or platforms.get(name, new).missing)
+        return replace(self, platforms=platforms)
+
+
+def _known(kind: Any, values: Mapping[str, Any]) -> dict[str, Any]:
+    """A later kit may have stored more fields."""
+    return {key.name: values[key.name] for key in fields(kind)
+            if key.name in values}
 
 
 def _scale(posting: Posting) -> str:

@@ -99,6 +99,8 @@ class Override:
     where: str = ""               # the file and the entry, for messages
     tests: tuple[str, ...] = ()   # that name selects; set by resolved()
     file: str = ""
+    # The student or team as the entry names them.
+    written_for: str = dataclasses.field(default="", compare=False)
 
     @property
     def because(self) -> str:
@@ -160,7 +162,8 @@ def _override(data: Any, where: str) -> Override:
         name="" if what == TOTAL else str(data[whats[0]]).strip(), score=score,
         was=None if was is None else number(was, f'{where}: "was"'),
         reason=str(data["reason"]).strip(), by=str(data.get("by", "")),
-        worth=worth, total_stays=stays, where=where)
+        worth=worth, total_stays=stays, where=where,
+        written_for=str(data["student"]).strip())
 
 
 def _points(data: Mapping[str, Any], what: str, where: str

@@ -12,7 +12,7 @@ from typing import Any, Iterable, Sequence
 from ..common.notice import Notice, causes, kind_of, students_of
 from ..common.trouble import Trouble
 from ..marks.partners import submitter
-from ..roster.identity import Directory, label
+from ..roster.identity import Directory
 from .standing import Class
 
 REMEDY = ("Check each warning, correct its cause or add the code shown, and "
@@ -22,7 +22,7 @@ _NOBODY = {
     "pending", "pending-cells", "not-in-gradebook", "hand-entered",
     "excused-in-moodle", "excused-in-gradescope", "partner-score",
     "above-maximum", "posted-without-work", "upload-as-export", "many-drops",
-    "autograder-column", "other-column", "kept-version"}
+    "autograder-column", "other-column", "kept-version", "idle-override"}
 # A student without a submission may have one that was overlooked.
 _ABSENT = {
     "not-a-submission", "symbolic-link", "not-a-file", "other-owner",
@@ -76,17 +76,8 @@ def _in_lines(numbers: Sequence[int], by_line: dict[int, list[str]]
     return [name for line in numbers for name in by_line[line]]
 
 
-def is_everyone(told: Class) -> bool:
-    return 0 < len(told.doubted) == len(told.graded)
-
-
-def lines(told: Class) -> list[str]:
-    """What was left out, and how to post it."""
-    if not told.doubted:
-        return []
-    names = "; ".join(label(row) for row in told.rows
-                      if row.student in told.doubted)
-    what = "No file for upload was written, because warnings concern every " \
-        "grade" if is_everyone(told) else \
-        f"Left out of the uploads, because warnings concern them: {names}"
-    return [f"{what}. {REMEDY}"]
+def prevent_accepting(warnings: Iterable[Notice]) -> bool:
+    """With require_accept. An override without effect can make no grade wrong
+    that would be right without it."""
+    return any(kind_of(warning) != "idle-override"
+               for warning in causes(warnings))

@@ -7,7 +7,7 @@ spread           the mean of the best 27 % less that of the worst 27 %
 alpha            Cronbach's, of a lab: how far its tests measure one thing
 
 Those whose work was refused before any test are left out. A number that cannot
-be said (everybody has the same points) is None.
+be said (everybody has the same points, or the test has none) is None.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class Item:
     max_score: float
     count: int                          # of students it has a verdict on
     passed: int                         # or kept its points
-    difficulty: float
+    difficulty: Optional[float]
     discrimination: Optional[float]
     spread: Optional[float]
     statuses: Dict[str, int] = field(default_factory=dict)
@@ -61,7 +61,7 @@ def items(graded: Sequence[Graded]) -> List[Item]:
             if test["name"] not in found:
                 found[test["name"]] = Item(
                     test["name"], lab, test["title"], float(test["max_score"]),
-                    0, 0, 0.0, None, None)
+                    0, 0, None, None, None)
             item = found[test["name"]]
             status = "kept" if causes.is_kept(test) else str(test["status"])
             item.statuses[status] = item.statuses.get(status, 0) + 1
@@ -93,7 +93,7 @@ def _measure(item: Item, rows: Sequence[Row], totals: Sequence[float]
 
 
 def _remark(item: Item) -> str:
-    if item.count < _FEW:
+    if item.count < _FEW or item.difficulty is None:
         return ""
     if item.discrimination is not None and item.discrimination < 0:
         return "strong students fail this test; review it"

@@ -40,16 +40,28 @@ def reported_times(results: pathlib.Path) -> dict[str, str]:
     return found
 
 
-def save_edits(results: pathlib.Path) -> list[Notice]:
-    """Call this before grades change. Returns a warning per saved version."""
-    if on_disk.is_file(results / _NAME):
+def _copy_path(results: pathlib.Path) -> pathlib.Path | None:
+    """Where an edited table belongs, if it has not been saved yet."""
+    if not on_disk.is_file(results / _NAME):
+        return None
+    digest = _digest((results / _NAME).read_bytes())
+    is_edited = (results / _DIGEST).read_text() != digest
+    return results / f"marks-edited-{digest}.csv" if is_edited else None
+
+
+def save_edits(results: pathlib.Path) -> None:
+    """Call this before grades change."""
+    if path := _copy_path(results):
         data = (results / _NAME).read_bytes()
-        if (results / _DIGEST).read_text() != _digest(data):
-            store.write_bytes(results / f"marks-edited-{_digest(data)}.csv",
-                              data)
+        store.write_bytes(path, data)
         store.write_text(results / _DIGEST, _digest(data))
+
+
+def warnings(results: pathlib.Path) -> list[Notice]:
+    """One for each version that is saved, or that save_edits() will save."""
+    home = results.resolve()
+    paths = {*home.glob("marks-edited-*.csv"), _copy_path(home)}
     return [notice(
         "edited-marks", "marks.csv was edited by hand, which changes no "
         "grade. Your version is {}; enter its changes with --overrides, and "
-        "delete it", path)
-        for path in sorted(results.resolve().glob("marks-edited-*.csv"))]
+        "delete it", path) for path in sorted(filter(None, paths))]

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Mapping, NamedTuple
 
 from adapters import shown
 
 from ..common import cells
 from ..marks.marks import Mark
+from ..marks.scaling import Request
 from ..results.store import Graded
 from ..roster.identity import label
 
@@ -17,6 +19,7 @@ class Gradebooks(NamedTuple):
 
     maxima: Mapping[str, float] = {}  # of each platform whose grades we scale
     cells: Mapping[str, str] = {}     # by student
+    request: Request = Request()
 
 
 def lines(mark: Mark, gradebooks: Gradebooks) -> list[str]:
@@ -28,10 +31,10 @@ def lines(mark: Mark, gradebooks: Gradebooks) -> list[str]:
     if abs(mark.final - total) > 0.001:
         rows.append((f"{round(mark.final - total, 2):+g}", f"{mark.final:g}",
                      "Rounding"))
-    posted = [mark.final]
+    posted, request = [mark.final], replace(gradebooks.request, scale=True)
     for platform, most in gradebooks.maxima.items():
         if mark.max_score not in (0, most) and not mark.is_missing:
-            posted.append(round(mark.final * mark.factor_to(most), 2))
+            posted.append(request.value(mark, most))
             rows.append(("", f"{posted[-1]:g}",
                          f"Scaled for {platform.title()}: {mark.final:g} / "
                          f"{mark.max_score:g} x {most:g}"))

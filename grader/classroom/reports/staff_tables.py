@@ -28,8 +28,9 @@ def prepare(told: Class) -> dict[str, pathlib.Path]:
     if told.is_open("late-without-time"):
         tables["--roster"] = times
     points = questions.table_path(told)
-    _add_rows(points, told,
-              {row.student: row for row in questions.without_points(told)})
+    with store.locked(told.inputs.results, "points"):
+        _add_rows(points, told, {row.student: row
+                                 for row in questions.without_points(told)})
     if told.is_open("ungraded-questions") or questions.is_incomplete(told):
         questions.write_table(told)  # The answers may be kept elsewhere.
         tables["--manual"] = points

@@ -22,18 +22,16 @@ from conclave.common.calendars import plain
 from conclave.course.course_file import CourseFile
 
 from ..common import sheet
-from ..common.decoded import Formats
 from ..common.notice import Notice, causes, notice
 from ..common.trouble import Trouble
 from ..marks.overrides import EXCUSED, HELD
+from ..marks.scaling import scaled
 from ..results import store
 from ..results.store import Graded
 from ..roster import across_labs, identity
-from . import standing
-from .inputs import Inputs
+from .decision import IN_DOUBT, Decision
 from .standing import Class
 
-_IN_DOUBT = "in doubt"
 Lab = tuple[pathlib.Path, float]  # a results directory and its weight
 
 
@@ -46,6 +44,7 @@ class _Row:
     shares: dict[int, float | None] = field(default_factory=dict)
     students: dict[int, str] = field(default_factory=dict)  # the lab's names
     withheld: dict[int, str] = field(default_factory=dict)  # what stands there
+    is_disputed: bool = False  # A gradebook has another grade.
 
 
 def check(labs: Sequence[Lab], drop: int, out: pathlib.Path) -> None:
@@ -63,15 +62,15 @@ def check(labs: Sequence[Lab], drop: int, out: pathlib.Path) -> None:
 class Table:
     """Each student's grades in all labs. Trouble."""
 
-    def __init__(self, labs: Sequence[Lab], classes: Sequence[Class]):
-        self._labs, self._comma = labs, classes[0].comma
+    def __init__(self, labs: Sequence[Lab], decisions: Sequence[Decision]):
+        self._labs, self._comma = labs, decisions[0].facts.comma
         self._rows: list[_Row] = []
         self.warnings: list[Notice] = []
         self._doubts: dict[Notice, tuple[int, list[_Row]]] = {}  # lab, rows
         seen: dict[frozenset[str], pathlib.Path] = {}
-        for at, ((results, _), told) in enumerate(zip(labs, classes)):
-            _enter(at, told, self._rows, results.name)
-            runs = frozenset(one.upload.request for one in told.rows
+        for at, ((results, _), decision) in enumerate(zip(labs, decisions)):
+            _enter(at, decision, self._rows, results.name)
+            runs = frozenset(one.upload.request for one in decision.facts.rows
                              if one.upload.request)
             if runs and seen.setdefault(runs, results) != results:
                 self._warn(at, self._rows, notice(
@@ -91,20 +90,19 @@ class Table:
         self.warnings.append(warning)
         self._doubts[warning] = at, rows
 
-    def leave_out(self, doubted: Sequence[set[str]], warnings: Sequence[Notice]
-                  ) -> list[str]:
-        """Withholds each lab's doubted grades, and those that the table's open
-        warnings concern. Returns the students."""
+    def leave_out(self, disputed: Sequence[set[str]],
+                  warnings: Sequence[Notice]) -> list[str]:
+        """Withholds the totals that the table's open warnings concern, and
+        those of each lab's `disputed` students. Returns all in doubt."""
         for warning in causes(warnings):
             at, rows = self._doubts.get(warning, (0, []))
             for row in rows:
-                row.withheld[at] = _IN_DOUBT
+                row.withheld[at] = IN_DOUBT
         for row in self._rows:
-            for at, student in row.students.items():
-                if student in doubted[at]:
-                    row.withheld[at] = _IN_DOUBT
+            row.is_disputed = any(student in disputed[at]
+                                  for at, student in row.students.items())
         return [identity.label(row.who) for row in self._rows
-                if _IN_DOUBT in row.withheld.values()]
+                if row.is_disputed or IN_DOUBT in row.withheld.values()]
 
     def text(self, drop: int) -> str:
         return sheet.table(_table(self._labs, self._rows, drop), self._comma)
@@ -116,22 +114,14 @@ def labs_of(words: Sequence[str], plan: CourseFile
     return ([_lab(word) for word in words], []) if words else _planned(plan)
 
 
-def read(results: pathlib.Path, plan: CourseFile,
-         formats: Formats, reviewed: Sequence[str]) -> Class:
-    """One lab's grades. Trouble if a student is pending but not held."""
-    try:
-        inputs = Inputs(results, plan, formats)
-        inputs.sources.expect_reviews(reviewed)
-        told = standing.read(results, inputs.read())
-    except Trouble as error:
-        raise Trouble(f"{results.name}: {error}") from None
+def check_complete(told: Class, name: str) -> None:
+    """Trouble if a student is pending but not held."""
     if not all(told.mark_of(row.student).is_held for row in told.pending):
         raise Trouble(
-            f"{results.name} is not completely graded, so no table was "
+            f"{name} is not completely graded, so no table was "
             "written. Finish grading it, or set these students' \"total\" in "
             "its overrides.json:" + "".join(
                 f"\n  {line}" for line in told.pending_lines(told.pending)))
-    return told
 
 
 def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
@@ -148,7 +138,9 @@ def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
                    if share is not None}
         dropped: list[int] = []
         total: object = min(row.withheld.values(), default=EXCUSED)
-        if counted and not row.withheld:
+        if row.is_disputed and not row.withheld:
+            total = IN_DOUBT
+        elif counted and not row.withheld:
             dropped = _dropped(counted, weights, drop)
             total = _total(counted, weights, dropped)
         table.append([
@@ -194,8 +186,9 @@ def _lab(word: str) -> Lab:
     return pathlib.Path(name).resolve(), weight
 
 
-def _enter(at: int, told: Class, rows: list[_Row], name: str) -> None:
+def _enter(at: int, decision: Decision, rows: list[_Row], name: str) -> None:
     """Puts each grade of one lab into its student's row."""
+    told = decision.facts
     same, doubts = across_labs.pair(told.rows, [row.who for row in rows],
                                     "an earlier lab")
     if doubts:
@@ -217,10 +210,11 @@ def _enter(at: int, told: Class, rows: list[_Row], name: str) -> None:
         mark = told.mark_of(one.student)
         if mark.is_held:
             row.withheld[at] = HELD
+        elif not decision.is_final(one.student):
+            row.withheld[at] = decision.states[one.student]
         row.students[at] = one.student
         row.shares[at] = None if mark.excused else \
-            round(100 * mark.final / mark.max_score, 2) \
-            if mark.max_score else 0.0
+            scaled(mark, 100) if mark.max_score else 0.0
 
 
 def _dropped(shares: dict[int, float], weights: Sequence[float], drop: int

@@ -31,6 +31,7 @@ from ..common.archive_bytes import zip_member
 from . import lost, store
 
 REPORT, GRADE = "report.txt", "grade.txt"
+NOT_FINAL = "not final yet"    # in place of the total
 _SHOWN_GRADE = ".shown-grade"  # the Final that the files show, if any
 
 
@@ -64,10 +65,16 @@ def write(folder: pathlib.Path, result: shown.Result, refused: str = "",
     (folder / _SHOWN_GRADE).unlink(missing_ok=True)
 
 
+def not_final(one: store.Graded) -> Final:
+    """The tests' results, without a total or any decision."""
+    return Final(NOT_FINAL, one.score, one.max_score, 0.0, (), {
+        lab["name"]: (lab["score"], lab["max_score"]) for lab in one.labs}, {})
+
+
 def show_final(one: store.Graded, final: Final) -> None:
     """Makes all of a student's files show the same total as grade.txt."""
     stamp = one.folder / _SHOWN_GRADE
-    is_adjusted = bool(final.steps) or \
+    is_adjusted = bool(final.steps) or final.total == NOT_FINAL or \
         (final.score, final.max_score) != (one.score, one.max_score)
     wanted = json.dumps(final) * is_adjusted
     if wanted == (stamp.read_text() if on_disk.exists(stamp) else ""):

@@ -172,7 +172,7 @@ class Gradebooks(IntakeClass):
             for ids in self.post(f"{name},999,,,A,\n"):
                 self.assertCountEqual(ids, ["Ann Birch", "Bob Cedar"])
             posted = self.table("rpc-results/canvas.csv", "ID")
-            self.assertEqual(posted["999"]["Lab (5)"], "")
+            self.assertNotIn("999", posted)
 
 
 class Advice(IntakeClass):

@@ -197,13 +197,12 @@ class Settings(Course):
             self.assertIn(cause, self.doubted())
 
     def test_tests_that_were_chosen_after_grading_are_a_warning(self):
-        for changes in {"rpc": "parts = A"}, {"course": "kit = 1.2"}:
-            self.course(**changes)
-            self.assertIn("grade the class again", self.lab("rpc", status=1))
+        self.course(rpc="parts = A")
+        self.assertIn("grade the class again", self.lab("rpc", status=1))
         self.course(election="parts = A")
         self.lab("rpc", status=0)
 
-    def test_another_secret_or_kit_after_grading_is_a_warning(self):
+    def test_another_secret_after_grading_is_a_warning_but_no_kit_is(self):
         self.write("secret", "the first secret")
         digest = hashlib.sha256(b"the first secret").hexdigest()[:8]
         self.folder = self.top / "rpc-results"
@@ -214,8 +213,7 @@ class Settings(Course):
         self.course(course="secret = secret\nkit = 1.2")
         self.lab("rpc", status=0)
         self.course(course="secret = secret\nkit = 1.3")
-        self.assertIn("grade the class again", self.lab("rpc", status=1))
-        self.course(course="secret = secret\nkit = 1.2")
+        self.lab("rpc", status=0)
         self.write("secret", "the second secret")
         self.assertIn("grade the class again", self.lab("rpc", status=1))
 

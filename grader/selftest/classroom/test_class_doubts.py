@@ -29,7 +29,8 @@ class Doubts(IntakeClass):
 
     def posted(self):
         rows = self.table("rpc-results/canvas.csv", "Student")
-        return {name: row["rpc (1)"] for name, row in rows.items()}
+        return {name: rows[name]["rpc (1)"] if name in rows else None
+                for name in EVERYONE}
 
     def sent(self):
         with zipfile.ZipFile("rpc-results/feedback-canvas.zip") as archive:
@@ -45,7 +46,7 @@ class Doubts(IntakeClass):
         self.do("d --lab rpc", 1)
         said = self.do(REPORT, 1)
         self.assertRegex(said, r"Left out .*: bob \(2\)\. .*code shown")
-        self.assertEqual(self.posted(), {**EVERYONE, "bob": ""})
+        self.assertEqual(self.posted(), {**EVERYONE, "bob": None})
         self.assertEqual(self.sent(), ["ann", "cem"])
         self.do("--term --out term.csv", 1)
         rows = self.table("term.csv", "name")
@@ -61,7 +62,7 @@ class Doubts(IntakeClass):
         self.write("more.csv", "name,login\nann,b2\n")
         said = self.do(f"{REPORT} --roster logins.csv --roster more.csv", 1)
         self.assertIn("the name ann but the id of bob", said)
-        self.assertEqual(self.posted(), {**EVERYONE, "ann": "", "bob": ""})
+        self.assertEqual(self.posted(), {**EVERYONE, "ann": None, "bob": None})
 
     def test_a_tables_line_concerns_the_students_of_its_row(self):
         for rows, doubted_names in (
@@ -105,10 +106,10 @@ class Doubts(IntakeClass):
 
     def test_a_new_doubt_deletes_a_file_that_has_the_grade(self):
         self.write("rpc-results/overrides.json", [
-            {"student": "cem", "total": "+0", "reason": "Bonus"}])
+            {"student": "cem", "total": 11, "reason": "Bonus"}])
         self.do(REPORT, 1)
         self.do("--report rpc-results", 1)
-        self.assertEqual(self.posted(), {**EVERYONE, "cem": ""})
+        self.assertEqual(self.posted(), {**EVERYONE, "cem": None})
         self.write("course.ini", pathlib.Path("course.ini").read_text()
                    + "extensions = ann: 2020-01-01\n")
         self.assertIn("was deleted", self.do("--report rpc-results", 1))
@@ -117,7 +118,7 @@ class Doubts(IntakeClass):
         self.write("d/dee.txt", "int score = 5;")
         self.do("d --lab rpc", 1)
         self.do(REPORT, 1)
-        self.assertEqual(self.posted(), {**EVERYONE, "dee": ""})
+        self.assertEqual(self.posted(), {**EVERYONE, "dee": None})
 
     def test_a_warning_about_the_class_withholds_every_file(self):
         self.write("course.ini", pathlib.Path("course.ini").read_text()

@@ -3,7 +3,9 @@
 import csv
 import io
 import pathlib
+import re
 
+from class_results import calculation
 from classroom.common.sheet import Sheet
 from classroom.common.trouble import Trouble
 from intake_class import COURSE, IntakeClass
@@ -82,10 +84,25 @@ class Commands(IntakeClass):
         for line in REPORT + options, REPORT, f"{REPORT} --encoding cp1251":
             self.do(line, None)
             self.assertEqual(self.finals(), ["4", "7"])
-            grade = pathlib.Path(
-                "rpc-results/students/jörg/for-student/grade.txt").read_text()
+            grade = calculation("rpc-results/students/jörg")
             self.assertIn("yanlış", grade)
             self.assertIn("Größe", grade)
+
+    def test_one_message_names_all_files_and_repeats_the_options(self):
+        self.write("course.ini", COURSE.replace(
+            "[late]", "roster = r.csv\npartners = t.csv\n[late]"))
+        texts = {"r.csv": "name\njörg\nann\n", "t.csv": "name,team\njörg,1\n",
+                 "p.csv": "name,Q (5)\njörg,1\nann,1\n",
+                 "e.csv": "Student,ID,Section,Lab (1)\njörg,1,A,\nann,2,A,\n"}
+        for name, text in texts.items():
+            pathlib.Path(name).write_text(text, "cp1252")
+        line = "d --lab rpc --manual p.csv --canvas e.csv --column Lab"
+        for given in "", "--encoding p.csv=cp1252":
+            options = re.findall(r" --encoding \S+",
+                                 self.do(f"{line} {given}", 2))
+            self.assertEqual(len(options), len(texts))
+        self.do(line + "".join(options).replace("NAME", "cp1252"), None)
+        self.assertEqual(self.finals(), ["4", "6"])
 
     def test_answers_stay_bytes(self):
         pathlib.Path("d/ann/answers.md").write_bytes(b"Gr\xf6\xdfe\n")

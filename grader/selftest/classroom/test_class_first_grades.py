@@ -402,7 +402,7 @@ class Names(Course):
         said = self.do("d --lab rpc --moodle w.csv", 1)
         self.assertIn("Bob Birch", "".join(warnings(said)))
         posted = self.table("rpc-results/moodle.csv", "Full name")
-        self.assertEqual(posted["Cy Cedar"]["Grade"], "")
+        self.assertEqual([*posted], ["Ann Alder"])
 
     def test_an_assignment_names_its_documents(self):
         self.write("course.ini", COURSE + "documents = DESIGN.md, *.pdf\n")

@@ -237,7 +237,7 @@ class Posting(Course):
         self.write("q.csv", "id,Q (10)\nann,1\n")
         self.do(f"{REPORT} --manual q.csv", 1)
         self.review(f"{post} --accept")
-        self.assertEqual(self.cells(), ["50", "", "0"])
+        self.assertEqual(self.cells(), ["50", "0"])
 
     def test_acceptance_covers_the_posted_value(self):
         self.do("lab1 --lab rpc --roster export.csv")
@@ -251,7 +251,8 @@ class Posting(Course):
         self.assertEqual(self.cells(), ["90", "60", "5"])
         path = pathlib.Path("rpc-results/reported.json")  # as in kit 1.6
         store.write_json(path, {**store.read_json(path), "postings": {}})
-        self.assertIn("had 90 and would get 9", self.do(POST, 1))
+        codes = "".join(re.findall(r" --reviewed \w+", self.do(POST, 1)))
+        self.assertIn("had 90 and would get 9", self.do(POST + codes, 1))
         self.do(f"{POST} --scale")
 
     def test_a_new_missing_grade_is_compared_with_the_accepted_one(self):
@@ -348,8 +349,7 @@ class Events(Course):
         self.write("roster.csv", "name,id\nAnn Alder,ann\n")
         self.assertIn("6 of 10 -> dropped", self.do(f"{POST} --missing 0"))
         self.assertNotIn("Bob", self.do(REPORT) + self.do(TERM))
-        self.assertEqual(
-            self.table("rpc-results/canvas.csv", "ID")["92"]["Lab 1 (51)"], "")
+        self.assertNotIn("92", self.table("rpc-results/canvas.csv", "ID"))
         self.assertNotIn("bob", self.table("term.csv", "id"))
         with zipfile.ZipFile("rpc-results/feedback-others.zip") as sent:
             self.assertNotIn("bob/grade.txt", sent.namelist())

@@ -207,7 +207,7 @@ class Canvas(Results):
         text, said = self.fill()
         filled = EXPORT.replace('B",,', 'B",8.25,').splitlines()
         self.assertEqual(list(csv.reader(text.splitlines())),
-                         [row[:-2] for row in csv.reader(filled)])
+                         [row[:-2] for row in csv.reader(filled[:3])])
         self.assertIn("1 grade written", said)
         self.assertRegex(said, r"warning: .* by hand .*: Älv, Åsa \(3, here 10")
         self.assertRegex(said, "warning: not found in export.csv.*: zoe ")
@@ -216,8 +216,8 @@ class Canvas(Results):
 
     def test_those_without_work_may_get_zero(self):
         text, _ = self.fill(EXPORT.replace('A ,"2"', "A ,EX"), "--missing", 0)
-        self.assertIn(",roe, A ,EX\r\n", text)
-        self.assertIn(",x99,A,\r\n", text)  # Canvas's test student
+        self.assertNotIn("roe", text)
+        self.assertNotIn("x99", text)  # Canvas's test student
         self.assertIn(",roe, A ,0\r\n", self.fill(
             EXPORT.replace('A ,"2"', "A ,"), "--missing", 0)[0])
 
@@ -240,8 +240,7 @@ class Canvas(Results):
         twice = EXPORT + '"Doe, Jane JD",127,u9,jd2,A,,,\n'
         self.assertIn("1 grade written", self.fill(twice)[1])  # by the id
         text, said = self.fill(twice, "--missing", 0, by_id=False)
-        self.assertIn('"A, B",\r\n', text)
-        self.assertIn("jd2,A,\r\n", text)
+        self.assertNotIn("Doe", text)
         self.assertRegex(said, "warning: doejanejd may be Doe")
 
     def test_the_column_must_be_clear(self):

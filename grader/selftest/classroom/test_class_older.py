@@ -175,7 +175,7 @@ class Older(Results):
         export.write_text(GRADEBOOK.format("1.80", "1.00"))
         self.report("--canvas", export, "--column", "Lab 1")
         self.assertEqual((self.folder / "canvas.csv").read_text(),
-                         GRADEBOOK.format("2", "1.00"))
+                         GRADEBOOK.format("2", "1.00").rpartition('"Birch')[0])
         self.command("--term", self.folder, "--out", top / "term.csv")
 
     def play(self, kit, name, steps):

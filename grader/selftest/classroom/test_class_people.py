@@ -165,7 +165,7 @@ class InClass(Results):
         rest = list(csv.reader(WORKSHEET.splitlines()))
         rows = csv.reader(text.splitlines())
         self.assertEqual([row for row in rows if row in rest],
-                         [rest[0], *rest[3:]])  # Max has a mark, Nora nothing
+                         [rest[0]])  # Max has a mark, and Nora nothing
         self.assertIn("empty its cell): Max Muster (55.00, here 6.4)", said)
         self.report_reviewed("--moodle", self.sheet, "--missing", 0, "--scale")
         text = (self.folder / "moodle.csv").read_text()
@@ -175,9 +175,7 @@ class InClass(Results):
     def test_beside_a_mark_by_hand_nothing_is_written(self):
         text = WORKSHEET.replace('"by hand"', "")
         self.report_reviewed("--moodle", self.write("a.csv", text))
-        by_hand = next(one for one in text.splitlines() if "Muster" in one)
-        written = (self.folder / "moodle.csv").read_text().splitlines()
-        self.assertIn(next(csv.reader([by_hand])), csv.reader(written))
+        self.assertNotIn("Muster", (self.folder / "moodle.csv").read_text())
 
     def test_what_many_have_is_told_once(self):
         text = WORKSHEET.replace("100.00", "5.00").replace("55.00", "")
@@ -203,16 +201,14 @@ class InClass(Results):
         self.assertIn("Nora Null (4714): no results yet",
                       self.warnings())
         self.report_reviewed("--moodle", self.sheet, "--missing", 0)
-        line, = (one for one in (self.folder / "moodle.csv").read_text()
-                 .splitlines() if "Nora" in one)
-        self.assertIn(',,100.00,Yes,', line)
+        self.assertNotIn("Nora", (self.folder / "moodle.csv").read_text())
         gradebook = self.folder / "gradebook.csv"
         gradebook.write_text("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
                              '"Null, Nora",6,nn,A,\n"Gone, Al",7,al,A,\n')
         self.report_reviewed("--canvas", gradebook, "--column", "Lab 1",
                              "--missing", 0)
         text = (self.folder / "canvas.csv").read_text()
-        self.assertIn('6,nn,A,\n', text)
+        self.assertNotIn("Nora", text)
         self.assertIn('7,al,A,0\n', text)
 
     def test_a_look_knows_the_people_of_each_file(self):

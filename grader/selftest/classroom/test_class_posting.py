@@ -14,6 +14,7 @@ from classroom.bake_off.cli import page_directory
 from classroom.grading.cache import Options
 from classroom.intake import answers, download, entries, unpack
 from conclave.course import course_file, syllabus
+from importers import canvas_cells
 from paths import ROOT
 
 SLOW = 4
@@ -53,8 +54,9 @@ class Class(Results):
         self.said = self.report(
             "--canvas", self.write("export.csv", GRADEBOOK.format(*cells)),
             "--column", "Lab 1", "--missing", 0, *words)
-        return [row["Lab 1 (9)"] for row in
-                self.table("canvas.csv", "ID").values()][1:]
+        return list(canvas_cells(
+            self.folder / "export.csv", self.folder / "canvas.csv",
+            "Lab 1 (9)").values())
 
 
 class PostingTwice(Class):

@@ -157,8 +157,7 @@ class Renames(IntakeClass):
         self.assertIn("test student was left out",
                       self.do("d --lab rpc --canvas book.csv --column Lab"))
         self.assertEqual(self.finals(), ["7"] * 3)
-        self.assertRegex(pathlib.Path("rpc-results/canvas.csv").read_text(),
-                         r",999,\w+,A,\n")
+        self.assertNotIn("999", self.table("rpc-results/canvas.csv", "ID"))
 
     def test_canvas_names_are_read_as_canvas_writes_them(self):
         """With the gradebook, or beside one name that has one reading."""

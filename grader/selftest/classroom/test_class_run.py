@@ -351,7 +351,7 @@ class Troubles(Class):
             self.assertIn("rpc/f1 needs review", where)
         self.assertIn("bob: the grader itself failed in rpc/f1", page)
         self.assertIn("Provisional", (self.out / "students" / "eve" /
-                                      "for-student" / "grade.txt").read_text())
+                                      "grade-draft.txt").read_text())
         calls = self.calls()
         self.grade("--twice", 0, status=1)
         self.assertEqual(self.calls(), calls)  # neither of them a third time

@@ -9,6 +9,7 @@ from class_results import one_lab, one_test
 from classroom.grading import grading
 from classroom.results import steps, store
 from conclave.course import discover, tasks
+from importers import canvas_cells
 from intake_class import COURSE, IntakeClass
 from paths import ROOT
 
@@ -172,9 +173,8 @@ class Calendar(IntakeClass):
                                      tzinfo=datetime.timezone.utc)
 
     def posted(self):
-        return [
-            row["Lab (1)"] for row in self.table("rpc-results/canvas.csv",
-                                                 "Student").values()]
+        return list(canvas_cells("book.csv", "rpc-results/canvas.csv",
+                                 "Lab (1)").values())
 
     def test_a_zero_needs_a_download_from_after_the_extension(self):
         self.do(f"d --lab rpc {self.POST}", 1)

@@ -12,6 +12,7 @@ import zipfile
 
 import test_class_attempts as platforms
 from classroom.results import store
+from class_results import calculation
 from intake_class import COURSE, SCORES
 from test_class_privacy import WORKSHEET
 
@@ -35,8 +36,7 @@ class Class(platforms.WithIntake):
         return self.do("d --lab rpc --roster t.csv", None)
 
     def grade_text(self, name):
-        return pathlib.Path(
-            f"rpc-results/students/{name}/for-student/grade.txt").read_text()
+        return calculation(f"rpc-results/students/{name}")
 
 
 class History(Class):

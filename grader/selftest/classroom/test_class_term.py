@@ -155,8 +155,7 @@ class Term(Results):
         self.assertIn(whys["gil"], self.read("marks.csv"))
         self.assertEqual(whys["bob"], "1 of 2 tests did not pass. The first "
                          "was rpc/b (Claim of rpc/b): failed")
-        self.assertIn("Why it is 0", (
-            self.folder / "students/eve/for-student/grade.txt").read_text())
+        self.assertIn("Why it is 0", self.read("students/eve/grade-draft.txt"))
 
     def test_what_lies_behind_a_nothing_is_told_first(self):
         for note in (f"1-rpc/ {content.AS_HANDED_OUT}", "1-rpc/rpc.c was left "
@@ -207,7 +206,7 @@ class Term(Results):
         self.put("pa-6", [], submission="pa_6_98_plan.pdf", refused="no C")
         self.write("overrides.json", [
             {"student": "pa-6", "with": "jo-7", "reason": "Partners"}])
-        self.close()
+        self.report_reviewed()
         names = {}
         for platform in ("canvas", "moodle", "gradescope", "others"):
             data = (self.folder / f"feedback-{platform}.zip").read_bytes()

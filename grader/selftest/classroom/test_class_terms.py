@@ -52,9 +52,10 @@ class Terms(InstantClass):
             "too late for a team", "absent partners", "withheld comments",
             "shared undeclared points", "safety deductions", "released steps",
             "selected attempts", "partners by override", "doubted grades"})
-        with self.subTest("the tables of kit 1.22"):
-            self.older_tables.compare(
-                may_crash=bool(os.environ.get("TERM_SEEDS")))
+        with self.subTest("the tables of kit 1.23"):
+            cells = self.older_tables.compare()
+            if os.environ.get("TERM_SEEDS"):
+                print(dict(cells))
 
 
 @unittest.skipUnless(shutil.which("git"), "needs git")

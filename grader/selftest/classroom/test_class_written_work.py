@@ -15,7 +15,7 @@ from classroom.grading import one
 from classroom.intake import clones
 from classroom.reports import copies, similarity
 from classroom.results import store
-from class_results import OWN_CODE
+from class_results import OWN_CODE, calculation
 from conclave.course import hours_spent, course_file, hand_in_warnings
 from conclave.submissions import packed_documents
 from intake_class import COURSE, IntakeClass
@@ -176,8 +176,8 @@ class OtherFormats(Uploads):
             self.assertEqual(set(map(text_of, paths)), {"Because."})
         self.assertIn(">writeup.docx</a>", text_of("index.html"))
         self.assertIn("Answers.PDF was kept for the staff",
-                      text_of("students/ann/for-student/grade.txt"))
-        grade = text_of("students/cy/for-student/grade.txt")
+                      calculation("rpc-results/students/ann"))
+        grade = calculation("rpc-results/students/cy")
         self.assertIn("answers.doc was ignored", grade)
         self.assertNotIn(".pdf", grade)
 
@@ -192,7 +192,7 @@ class OtherFormats(Uploads):
         self.do("d --lab rpc", None)
         self.assertEqual(sorted(os.listdir("rpc-results/answers/1-rpc/ann")),
                          [*figures, "report.md", "y.pdf"])
-        grade = text_of("students/ann/for-student/grade.txt")
+        grade = calculation("rpc-results/students/ann")
         self.assertEqual(re.findall(r"more/(\S+) was (\w+)", grade), [
             ("figure00.pdf", "ignored"), ("y.pdf", "kept"),
             ("z.pdf", "ignored")])

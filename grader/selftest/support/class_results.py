@@ -15,9 +15,13 @@ from unittest import mock
 
 import system_python
 from classroom import cli
+from classroom.committing import Command, commit
+from classroom.deciding import decide
 from classroom.intake.gradescope_yaml import NEEDS_PYYAML
 from classroom.marks import deadlines
-from classroom.reports import closing, standing
+from classroom.marks.scaling import Request
+from classroom.reports import standing
+from classroom.reports.inputs import Inputs
 from classroom.results import store
 
 
@@ -48,6 +52,13 @@ def invented(rng, count):
 
 # Enough code for a note about plagiarism.
 OWN_CODE = "".join(invented(random.Random(0), 5))
+
+
+def calculation(folder):
+    """A student's grade.txt, or its draft if the grade is not final."""
+    draft = pathlib.Path(folder, "grade-draft.txt")
+    return (draft if draft.exists()
+            else pathlib.Path(folder, "for-student/grade.txt")).read_text()
 
 
 class Results(unittest.TestCase):
@@ -127,9 +138,10 @@ class Results(unittest.TestCase):
         return self.reviewed("--report", self.folder, *words)
 
     def close(self):
-        told = standing.read(self.folder)
-        told.warnings += closing.check(self.folder, told)
-        return closing.write(self.folder, told)
+        """Writes the reports, and returns their summary."""
+        decision = decide(Inputs(self.folder).read(), Request())
+        with commit(decision, Command()) as written:
+            return written.summary
 
     def warnings(self):
         return "\n".join(map(str, standing.read(self.folder).warnings))

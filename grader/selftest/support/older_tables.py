@@ -1,9 +1,11 @@
-"""Compares the columns and ids of a generated term's tables with kit 1.22's.
+"""Compares a generated term's tables with kit 1.23's.
 
-Scripts join these tables with the registrar's, so neither may change. Each
-term is copied, and one process of that kit writes all the tables again.
+Scripts join these tables with the registrar's, so their columns and ids must
+stay, and so must every grade that docs/upgrading.md does not correct.
+Each term is copied, and one process of that kit writes all the tables again.
 """
 
+import collections
 import contextlib
 import csv
 import json
@@ -15,43 +17,53 @@ import subprocess
 import sys
 import tempfile
 
+from importers import canvas_cells
 from previous_kit import WITH_COURSE_FILES, released_tree
 from term_checks import codes_in
 from term_model import NAMES
 
-IDS = re.compile(r"(?i)\b(student|name|id|login|email|number)\b")
 OLD_KIT = """
 import datetime, functools, json, os, sys
-from basics import _step_names
+from basics import step_names
 from classroom import cli
 from classroom.marks import deadlines
 from classroom.reports import similarity
-_step_names.shown = functools.cache(_step_names.shown)
+step_names.shown = functools.cache(step_names.shown)
 similarity.find = lambda *_: []
 for top, now, commands in json.load(sys.stdin):
     os.chdir(top)
     os.environ["CONCLAVE_COURSE"] = f"{top}/course.ini"
     deadlines.now = lambda: datetime.datetime.fromisoformat(now)
-    try:
-        for words in commands:
-            cli.main(words)
-    except KeyError:  # Its own fault, with some overrides of a test.
-        open("crashed", "w").close()
+    for words in commands:
+        cli.main(words)
 """
 
 
 def take_tables(top):
-    """Removes each table, and returns its headings and its cells with ids."""
+    """Removes each table, and returns its rows."""
     found = {}
-    (top / "rpc-results/late-times.csv").unlink(missing_ok=True)  # It grows.
-    for path in (*top.glob("rpc-results/*.csv"), *top.glob("term.csv")):
+    results = top / "rpc-results"
+    for name in "late-times.csv", "final-grades.csv":
+        (results / name).unlink(missing_ok=True)  # One grows, and one is new.
+    for path in (*results.glob("*.csv"), *top.glob("term.csv")):
         with open(path, encoding="utf-8-sig", newline="") as file:
-            rows = list(csv.reader(file))
-        found[path.name] = rows[0], [
-            [cell for heading, cell in zip(rows[0], row)
-             if IDS.search(heading)] for row in rows[1:]]
+            found[path.name] = list(csv.reader(file))
+        if path.name == "canvas.csv":  # It has only the rows that it changes.
+            found[path.name][1:] = map(list, canvas_cells(
+                top / "export.csv", path, "rpc (1)").items())
         path.unlink()
     return found
+
+
+def is_correction(table, heading, old, new):
+    """A percentage is now rounded like a posted grade, and a test without
+    points has no difficulty."""
+    if (table, heading) == ("items.csv", "difficulty"):
+        return (old, new) == ("0", "")
+    is_percent = heading == "percent" or table == "term.csv"
+    with contextlib.suppress(ValueError):
+        return is_percent and abs(float(old) - float(new)) < 0.011
+    return False
 
 
 class OlderTables:
@@ -87,20 +99,26 @@ class OlderTables:
         self.jobs.append((str(copy), self.test.now.isoformat(), commands))
         self.tables.append(take_tables(copy))
 
-    def compare(self, may_crash):
-        """With `may_crash`, a term on which that kit crashes is left out."""
-        kit = released_tree(WITH_COURSE_FILES["1.22"])
+    def compare(self):
+        """Returns how many cells were compared, and how many are corrected."""
+        kit = released_tree(WITH_COURSE_FILES["1.23"])
         done = subprocess.run(
             [sys.executable, "-c", OLD_KIT], input=json.dumps(self.jobs),
             env={"PYTHONPATH": str(kit / "grader"), "PATH": os.defpath},
             text=True, capture_output=True)
         self.test.assertEqual(done.returncode, 0, done.stderr)
         self.test.assertTrue(any("term.csv" in each for each in self.tables))
+        counts = collections.Counter()
         for (top, _, _), tables in zip(self.jobs, self.tables):
-            if pathlib.Path(top, "crashed").exists():
-                self.test.assertTrue(may_crash, f"kit 1.22 crashed on {top}")
-                continue
             older = take_tables(pathlib.Path(top))
             for name in {"marks.csv", *tables, *older}:
+                for old, new in zip(older[name], tables[name], strict=True):
+                    for at, heading in enumerate(older[name][0][:len(old)]):
+                        counts[name] += 1
+                        if old[at] != new[at] and is_correction(
+                                name, heading, old[at], new[at]):
+                            counts[f"corrected in {name}"] += 1
+                            old[at] = new[at]
                 self.test.assertEqual(tables[name], older[name],
                                       f"{top}: {name}")
+        return counts

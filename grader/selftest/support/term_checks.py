@@ -6,6 +6,8 @@ import zipfile
 import term_model as model
 import term_tables
 from classroom.results import store
+from final_grades import check_outputs_agree
+from importers import canvas_cells
 from term_model import EXCUSED, NAMES, PENDING
 
 
@@ -71,11 +73,16 @@ class Checks:
     def check_files(self, name):
         """Every file and page has the model's total."""
         test, results = self.test, self.top / f"{name}-results"
-        rows = test.table(results / "marks.csv", "name")
         page = (results / "index.html").read_text()
+        check_outputs_agree(test, results)
         self.settle(name, page)
-        posted = test.table(results / "canvas.csv", "Student") \
-            if (results / "canvas.csv").exists() else {}
+        page = self.unreviewed.get(name, page)
+        rows = test.table(results / "marks.csv", "name")
+        posted = {}
+        if (results / "canvas.csv").exists():
+            posted = canvas_cells(self.export(name), results / "canvas.csv",
+                                  f"{name} (1)")
+            test.assertNotIn("Quiz", (results / "canvas.csv").read_text())
         test.assertFalse(self.facts.dropped & set(rows))
         counted = [row["status"] for row in rows.values()
                    if row["status"] not in (PENDING, EXCUSED)]
@@ -83,7 +90,6 @@ class Checks:
         self.counts["many missing"] += "have no work in this lab" in page
         test.assertEqual("have no work in this lab" in page,
                          absent > 1 and 4 * absent > len(counted))
-        test.assertFalse(any("Quiz (2)" in row for row in posted.values()))
         for (lab, student), grade in self.wanted().items():
             if lab != name:
                 continue
@@ -112,7 +118,7 @@ class Checks:
                              final)
             if posted:
                 test.assertEqual(
-                    posted[student][f"{name} (1)"],
+                    posted[student],
                     self.missing if row["status"] == "no submission" else
                     "EX" if grade == EXCUSED or student in
                     self.facts.labs[name].canvas_ex else final)

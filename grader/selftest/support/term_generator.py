@@ -87,6 +87,7 @@ class Term(Checks):
         self.in_force = {name: set() for name in self.facts.labs}
         self.texts, self.log, self.posted_ex = {}, [], set()
         self.downloads, self.order = {}, list(self.facts.students)
+        self.unreviewed = {}  # the class pages before --term's review
         self.uploads, self.counts = 0, collections.Counter()
         self.is_from_canvas = seed % 2 == 1  # File names have attempts' ids.
         last = list(
@@ -498,6 +499,9 @@ class Term(Checks):
             return
         said = self.checked(*words)
         if "warnings concern" in said:
+            for name in self.facts.labs:
+                self.unreviewed[name] = (
+                    self.top / f"{name}-results/index.html").read_text()
             self.checked(*words, *codes_in(said))
         rows = self.test.table("term.csv", "name")
         self.test.assertFalse(self.facts.dropped & set(rows))

@@ -10,6 +10,7 @@ import re
 import shutil
 
 import term_model as model
+from final_grades import NOT_FINAL, check_outputs_agree
 from term_generator import TITLES, Term, time
 
 LISTED = re.compile(r"  (\w+)(?: \(\w+\))?: (.+?) -> (.+?); (.+)")
@@ -21,8 +22,11 @@ OPTIONS = ("--manual", "--overrides", "--late", "--roster")
 
 
 def grade_of(row):
-    return None if row is None else f"{row['final']} of {row['out of']}" \
-        if row["final"] else row["status"]
+    if row is None:
+        return None
+    if row["final"]:
+        return f"{row['final']} of {row['out of']}"
+    return model.PENDING if row["status"] == model.PENDING else model.EXCUSED
 
 
 def listed_in(said):
@@ -94,7 +98,8 @@ class SlipperyTerm(Term):
                 self.check_accepted(lab, student)
                 other = model.HELD if "held back" in row["why"] else "EX"
                 cell = table[student][f"{lab}-results"]
-                if cell == "in doubt":
+                if row["status"] == "in doubt":
+                    self.test.assertEqual(cell, "in doubt")
                     self.test.assertRegex(said, f"a total, .*{student}")
                 else:
                     self.test.assertEqual(cell, row["percent"] or other)
@@ -279,12 +284,15 @@ class SlipperyTerm(Term):
                 (own, pathlib.Path(file).read_bytes())
                 for option, file in zip(words, words[1:]) if option in OPTIONS}
         if "Accepted grades" in said:
-            for student, row in self.marks[own].items():  # All were shown.
+            rows = {student: row for student, row in self.marks[own].items()
+                    if row["status"] != "in doubt"}
+            for student, row in rows.items():  # All were shown.
                 self.test.assertIn(grade_of(row), [
-                    grade_of(rows.get(own, {}).get(student))
-                    for rows in (before, self.accepted)])
-            self.accepted[own] = {**self.accepted.get(own, {}),
-                                  **self.marks[own]}
+                    grade_of(each.get(own, {}).get(student))
+                    for each in (before, self.accepted)])
+            self.accepted[own] = {**self.accepted.get(own, {}), **rows}
+        for lab in tables if status != 2 else ():
+            check_outputs_agree(self.test, self.top / f"{lab}-results")
         if self.is_slipping:
             self.check_grades()
             for lab in self.marks:
@@ -337,7 +345,8 @@ class SlipperyTerm(Term):
                                    else ["dropped", "removed"])
 
     def check_accepted(self, lab, student):
-        if lab in self.accepted:
+        if lab in self.accepted and \
+                self.marks[lab][student]["status"] not in NOT_FINAL[1:]:
             self.test.assertEqual(grade_of(self.marks[lab][student]),
                                   grade_of(self.accepted[lab].get(student)))
 

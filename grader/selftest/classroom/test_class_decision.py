@@ -1,0 +1,318 @@
+"""A report decides once which grades are final, and every output agrees."""
+
+import collections
+import dataclasses
+import io
+import math
+import os
+import pathlib
+import random
+import re
+import shutil
+import tarfile
+import zipfile
+from unittest import mock
+
+from classroom.deciding import decide
+from classroom.ledger import postings
+from classroom.marks.scaling import Request
+from classroom.reports.inputs import Inputs
+from classroom.results import store
+from conclave.course import course_file
+from final_grades import NOT_FINAL, check_outputs_agree
+from importers import Canvas
+from intake_class import IntakeClass
+from paths import ROOT
+
+SLOW = 6
+NAMES = "ann", "bob", "cem", "dee"
+RESULTS = pathlib.Path("rpc-results")
+COURSE = ("[course]\nname = C\nzone = UTC\nquestion_points = 0\n"
+          "roster = roster.csv\n{}\n[late]\npercent_a_day = 10\n"
+          "[lab rpc]\ndue = 2026-10-01\ncolumn = rpc\n")
+GRADE, REPORT = "d --lab rpc", "--report rpc-results"
+POST, TERM = f"{REPORT} --canvas export.csv", "--term --out term.csv"
+
+
+class Course(IntakeClass):
+    """Ann has 9 points, Bob 8 and Cem 7. Dee submits nothing."""
+
+    def setUp(self):
+        super().setUp()
+        self.write("course.ini", COURSE.format(""))
+        self.write("roster.csv", "name,id\nann,1\nbob,2\ncem,3\ndee,4\n")
+        self.write("export.csv", Canvas(NAMES).export())
+        self.uploads = 700
+        for name, score in zip(NAMES, (9, 8, 7)):
+            self.submit(name, score)
+        self.do(GRADE)
+
+    def submit(self, name, score, flag=""):
+        for path in pathlib.Path().glob(f"d/{name}_*"):
+            path.unlink()
+        self.uploads += 1
+        path = f"d/{name}{flag}_{NAMES.index(name) + 1}_{self.uploads}_a.c"
+        self.code(path, f"{score}, upload = {self.uploads}")
+
+    def override(self, *entries, **totals):
+        entries += tuple({"student": name, "total": total}
+                         for name, total in totals.items())
+        self.write(RESULTS / "overrides.json",
+                   [{**entry, "reason": "R"} for entry in entries])
+
+    def withheld(self):
+        return {name: status for name, status
+                in check_outputs_agree(self, RESULTS).items()
+                if status in NOT_FINAL}
+
+    def review(self, line, said):
+        codes = "".join(re.findall(r" --reviewed \w{6}", said))
+        return self.do(line + codes, None)
+
+
+class Deciding(Course):
+    def test_it_changes_no_file_and_no_input(self):
+        def state():
+            return repr((vars(inputs), vars(inputs.sources))), {
+                path: path.read_bytes() for path in pathlib.Path().rglob("*")
+                if path.is_file()}
+
+        self.override(ann=5)
+        self.write(RESULTS / "marks.csv", "edited")
+        inputs = Inputs(RESULTS, course_file.find(ROOT)).read()
+        export = inputs.read_export("canvas", inputs.sources.add(
+            "roster", pathlib.Path("export.csv")))
+        before = state(), repr(export.sheet.rows)
+        first, second = (decide(inputs, Request("rpc"), [export], accept=True)
+                         for _ in range(2))
+        self.assertEqual((state(), repr(export.sheet.rows)), before)
+        for name in "states", "warnings", "acceptance", "uploads":
+            self.assertEqual(getattr(first, name), getattr(second, name))
+        self.assertIn("marks.csv was edited", str(first.warnings[0]))
+
+    def test_no_output_shows_as_final_what_another_withholds(self):
+        rng, totals, said = random.Random(3), {}, ""
+        seen = collections.Counter()
+        for _ in range(45):
+            name, choice = rng.choice(NAMES), rng.random()
+            line = rng.choice((REPORT, POST, POST, TERM, f"{POST} --accept"))
+            if choice < 0.2:
+                self.submit(name, rng.randint(1, 10),
+                            rng.choice(("", "_LATE")))
+                line = GRADE
+            elif choice < 0.4:
+                totals[name] = rng.choice((5, 11, "+0", "held", "excused"))
+                self.override(**totals)
+            elif choice < 0.5:
+                self.write("course.ini", COURSE.format(
+                    f"require_accept = {rng.choice(('on', 'off'))}"))
+            pathlib.Path("term.csv").unlink(missing_ok=True)
+            said = self.review(line, said if choice > 0.8 else "")
+            withheld = self.withheld()
+            seen.update([*withheld.values(), *re.findall("Accepted", said)])
+            if os.path.exists("term.csv"):
+                seen["term"] += 1
+                rows = self.table("term.csv", "name")
+                self.assertEqual(withheld.keys(), {
+                    name for name in NAMES
+                    if rows[name]["rpc-results"] in ("held", "in doubt")})
+        self.assertEqual(set(seen), {*NOT_FINAL, "Accepted", "term"})
+
+    def test_a_grade_in_doubt_is_not_accepted_and_holds_up_no_other(self):
+        self.submit("bob", 10, "_LATE")
+        self.do(GRADE, 1)
+        said = self.do(f"{POST} --accept", 1)
+        self.assertIn("Not accepted, because they are in doubt: bob", said)
+        self.assertNotIn("bob", self.table(RESULTS / "accepted.csv", "name"))
+        self.assertIn("2 grades written", self.do(POST, 1))
+        self.assertEqual(self.withheld(), {"bob": "in doubt"})
+        draft = RESULTS / "students/bob-2/grade-draft.txt"
+        self.assertIn("10 of 10 points", draft.read_text())
+        self.review(POST, said)
+        self.assertEqual(self.withheld(), {"bob": "awaiting acceptance"})
+        self.assertIn(f"{POST} --accept</code>",
+                      (RESULTS / "index.html").read_text())
+        self.do(f"{POST} --accept --scale")
+        self.assertEqual((self.withheld(), draft.exists()), ({}, False))
+        self.assertIn('"canvas.csv"', (RESULTS / "index.html").read_text())
+
+    def test_the_terms_review_reaches_the_labs_files(self):
+        self.submit("bob", 10, "_LATE")
+        self.do(GRADE, 1)
+        said = self.do(POST, 1)
+        self.assertIn("canvas.csv was out of date", self.review(TERM, said))
+        self.assertEqual(self.withheld(), {})
+
+
+@dataclasses.dataclass(frozen=True)
+class Rounding(Request):
+    """All the code of a new key. It borrows the name of one that the course
+    file has, and that no lab's grade depends on."""
+
+    weight: float | None = None
+
+    def value(self, mark, maximum):
+        value = super().value(mark, maximum)
+        return math.ceil(value / self.weight) * self.weight if self.weight \
+            else value
+
+
+class NewKey(Course):
+    def check_needs_acceptance(self):
+        self.write("course.ini", COURSE.format("") + "weight = 2\n")
+        with mock.patch.object(postings, "Request", Rounding):
+            for line in REPORT, POST:
+                self.assertIn("ann had 9 and would get 10", self.do(line, 1))
+                self.assertEqual(self.withheld().keys(), {"ann", "cem"})
+            self.assertFalse((RESULTS / "canvas.csv").exists())
+            self.do(f"{REPORT} --accept")
+            self.do(POST)
+        rows = self.table(RESULTS / "canvas.csv", "Student")
+        self.assertEqual(rows["ann"]["rpc (1)"], "10")
+        stored = store.read_json(RESULTS / "reported.json")["postings"]
+        self.assertEqual(stored["request"], ["rpc", False, None])  # for 1.23
+        self.do(REPORT)  # A kit without the key reads the record too.
+
+    def test_it_needs_acceptance_after_posting(self):
+        self.do(f"{POST} --accept")
+        self.check_needs_acceptance()
+
+    def test_it_needs_acceptance_before_the_first_posting(self):
+        self.do(f"{REPORT} --accept")
+        self.check_needs_acceptance()
+
+    def test_so_does_a_change_that_bypasses_the_request(self):
+        self.do(f"{POST} --accept")
+        with mock.patch.object(Request, "value", return_value=10.0):
+            self.assertIn("bob had 8 and would get 10", self.do(POST, 1))
+
+
+class Overrides(Course):
+    def test_a_new_upload_with_another_score_puts_one_in_doubt(self):
+        self.override({"student": "cem", "test": "a", "score": 8},
+                      ann=10, bob="+1", dee=5)
+        self.do(REPORT)
+        for name, score in zip(NAMES, (9, 9, 10, 10)):
+            self.submit(name, score)
+        self.do(GRADE, 1)
+        said = self.do(REPORT, 1)
+        self.assertIn("dee (4): the total is set to 5, was 0, and is now 10",
+                      said)
+        self.assertEqual(self.withheld().keys(), {"cem", "dee"})
+        self.override({"student": "cem", "test": "a", "score": 8}, dee=6)
+        self.review(REPORT, self.do(REPORT, 1))
+        self.do(REPORT)
+        self.assertEqual(self.withheld(), {})
+
+    def test_it_follows_other_changes_of_the_score(self):
+        self.override(ann=5)
+        self.do(REPORT)
+        self.override({"student": "*", "lab": "rpc", "score": "+1"}, ann=5)
+        self.do(REPORT)
+        self.submit("ann", 9)
+        self.do(GRADE)
+
+    def test_a_stored_one_belongs_to_the_upload_that_counts_now(self):
+        self.override(ann=5)
+        self.do(REPORT)
+        (RESULTS / "override-uploads.json").unlink()  # as in kit 1.23
+        self.submit("ann", 10)
+        self.assertIn("made for an upload with 9 points", self.do(GRADE, 1))
+
+
+class NothingIsWithheld(Course):
+    def test_by_an_override_without_effect(self):
+        self.write("course.ini", COURSE.format("require_accept = on"))
+        self.do(f"{POST} --accept")
+        self.override(ann=9)
+        for line in POST, f"{POST} --accept":
+            said = self.do(line, 1)
+            self.assertIn("does not change the grade", said)
+            self.assertIn("3 grades written", said)
+            self.assertEqual(self.withheld(), {})
+
+    def test_by_a_standing_accommodation_in_a_team(self):
+        self.write("times.csv", "id,submitted\n1,2026-10-02 10:00\n")
+        self.write("course.ini", COURSE.format(
+            "partners = ann, dee\nextra_days = dee: 1"))
+        self.submit("ann", 10, "_LATE")
+        self.do(f"{GRADE} --roster times.csv")
+        self.assertEqual(self.finals(), ["9", "8", "7", "10"])
+
+    def test_by_the_number_of_a_new_kit(self):
+        self.do(f"{POST} --accept")
+        self.write("course.ini", COURSE.format("kit = 1.24"))
+        self.do(REPORT)
+        self.do(TERM)
+        self.assertTrue((RESULTS / "canvas.csv").exists())
+
+
+class GivenFiles(Course):
+    def give(self, name, score):
+        self.code("mail.c", score)
+        self.do(f"--one mail.c --student {name} --lab rpc")
+
+    def undo(self):
+        for path in RESULTS.glob("given/[!.]*"):
+            shutil.rmtree(path)
+
+    def check_restored(self):
+        self.do(GRADE, None)
+        self.do(REPORT, None)
+        self.assertEqual(self.finals(), ["9", "8", "0", "0"])
+
+    def setUp(self):
+        super().setUp()
+        shutil.rmtree(RESULTS)
+        next(pathlib.Path().glob("d/cem*")).unlink()
+        self.write("d/cem_3_703_report.pdf", "%PDF-1.4")
+        self.do(GRADE, 1)
+
+    def test_the_printed_undo_restores_every_grade(self):
+        for name, score in ("ann", 1), ("cem", 2), ("cem", 3), ("dee", 4):
+            self.give(name, score)
+            self.do(REPORT, None)
+        self.do(GRADE, None)
+        self.assertEqual(self.finals(), ["1", "8", "3", "4"])
+        self.undo()
+        self.check_restored()
+        self.assertEqual([*RESULTS.glob("students/dee*/submission")], [])
+
+    def test_it_also_works_after_another_upload(self):
+        self.give("cem", 5)
+        self.do(REPORT, None)
+        os.rename("d/cem_3_703_report.pdf", "d/cem_3_709_report.pdf")
+        self.do(GRADE, None)
+        self.undo()
+        self.check_restored()
+
+    def test_files_that_are_given_after_an_undo_stay(self):
+        self.give("ann", 1)
+        self.undo()
+        self.give("ann", 10)
+        self.do(GRADE, None)
+        self.assertEqual(self.finals()[0], "10")
+
+
+class BuildDirectory(IntakeClass):
+    def pack(self, path, score):
+        data = f"int score = {score};".encode()
+        member = tarfile.TarInfo("1-rpc/a.c")
+        member.size = len(data)
+        pathlib.Path(path).parent.mkdir(parents=True, exist_ok=True)
+        with tarfile.open(path, "w:gz") as archive:
+            archive.addfile(member, io.BytesIO(data))
+
+    def test_its_archive_counts_if_nothing_else_has_code(self):
+        self.write("course.ini", "[course]\nquestion_points = 0\n[lab rpc]\n")
+        for name in "bob", "cem":
+            self.pack(f"d/{name}/build/submission.tar.gz", 6)
+        self.code("d/cem/1-rpc/a.c", 3)
+        with zipfile.ZipFile("d/ann.zip", "w") as archive:
+            archive.write("d/bob/build/submission.tar.gz",
+                          "build/submission.tar.gz")
+        self.do(GRADE)
+        self.assertEqual(self.finals(), ["6", "6", "3"])
+        self.pack("d/bob/build/submission.tar.gz", 8)
+        self.do(GRADE)
+        self.assertEqual(self.finals(), ["6", "8", "3"])

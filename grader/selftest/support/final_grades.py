@@ -1,0 +1,47 @@
+"""Reads every output of a lab as its user would, and compares them."""
+
+import csv
+import re
+import zipfile
+
+NOT_FINAL = "pending", "in doubt", "awaiting acceptance"
+
+
+def _rows(path, key):
+    with open(path, encoding="utf-8-sig", newline="") as file:
+        return {row[key]: row for row in csv.DictReader(file)}
+
+
+def check_outputs_agree(test, results):
+    """No output shows a grade as final that another withholds. Students have
+    one-word names. Returns each one's status."""
+    rows = _rows(results / "marks.csv", "name")
+    final = {name for name, row in rows.items()
+             if row["status"] not in NOT_FINAL}
+    test.assertEqual(set(_rows(results / "final-grades.csv", "name")), final)
+    page = (results / "index.html").read_text()
+    for name, row in rows.items():
+        line, = re.findall(f"<tr>.*>{name}</span>.*", page)
+        test.assertIn(f'">{row["status"]}', line)
+        own = results / "students" / row["student"] / "for-student"
+        if not own.exists():  # The test has deleted it.
+            continue
+        test.assertEqual(name not in final, bool(re.search(
+            r"\A.*: not (final|graded) yet\n\Z",
+            (own / "grade.txt").read_text())), name)
+        if row["status"] in NOT_FINAL[1:]:
+            test.assertNotRegex((own / "report.txt").read_text(),
+                                r"Total: \d")
+    for path in results.glob("canvas.csv"):
+        for name, row in _rows(path, "Student").items():
+            if row["ID"] and [*row.values()][-1]:
+                test.assertIn(name, final)
+    sent = set()
+    for path in results.glob("feedback-*.zip"):
+        with zipfile.ZipFile(path) as archive:
+            for file in archive.namelist():
+                first = archive.read(file).partition(b"\n")[0].decode()
+                sent.update(re.findall(r"\A(\w+)(?: \(\w+\))?: ", first))
+    if sent & set(rows):
+        test.assertEqual(sent & set(rows), final)
+    return {name: row["status"] for name, row in rows.items()}
