@@ -13,6 +13,7 @@ import urllib.request
 from unittest import mock
 
 import staff_server
+from class_results import calculation
 from classroom.answer_page import submissions, table
 from classroom.common.decoded import Formats
 from classroom.common.trouble import Trouble
@@ -36,7 +37,7 @@ def type_cell(line, column, text):
 
 
 def feedback(student):
-    return (RESULTS / f"students/{student}/for-student/grade.txt").read_text()
+    return calculation(RESULTS / "students" / student)
 
 
 class Graded(WrittenClass):
