@@ -9,7 +9,6 @@
 #include "client_commands.h"
 #include "client_health.h"
 #include "conclave_wait.h"
-#include "members.h"
 #include "node.h"
 
 struct conclave_wait (*conclave_find_wait)(void);
@@ -32,7 +31,7 @@ static void append_ids(uint32_t nodes, const char *separator)
     const char *before = "";
 
     for (int id = 0; id < MAX_NODES; id++) {
-        if (!members_has(nodes, id))
+        if ((nodes >> id & 1) == 0)
             continue;
         append("%s%d", before, id);
         before = separator;
@@ -42,7 +41,9 @@ static void append_ids(uint32_t nodes, const char *separator)
 /* "node 2" or "nodes 2, 3". */
 static void append_nodes(uint32_t nodes)
 {
-    append("%s ", members_count(nodes) == 1 ? "node" : "nodes");
+    bool is_one = (nodes & (nodes - 1)) == 0;
+
+    append("%s ", is_one ? "node" : "nodes");
     append_ids(nodes, ", ");
 }
 
