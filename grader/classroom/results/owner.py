@@ -1,4 +1,4 @@
-"""The labs, course and secret that a results directory belongs to.
+"""The labs, course, kit and secret that a results directory belongs to.
 
 They are read from the results themselves, so the directories of every kit have
 them, wherever they are moved.
@@ -9,7 +9,8 @@ from __future__ import annotations
 import pathlib
 from typing import Iterator, Sequence
 
-from basics import on_disk
+from basics import on_disk, privacy
+from conclave.course import kit
 from conclave.course.course_file import Assignment, CourseFile
 
 from ..common.trouble import Trouble
@@ -108,6 +109,10 @@ def _contradictions(results: pathlib.Path, plan: CourseFile,
     elif course and plan.path and course != plan.name:
         yield (f"belongs to the course '{course}', but {plan.path} is for "
                f"'{plan.name}'")
+    today = kit.number(privacy.ROOT)
+    if one.kit != today and not plan.kit:  # A course's key must be `today`.
+        yield (f"was graded by kit {one.kit}, but this is kit {today}, whose "
+               "tests may give other grades (see docs/upgrading.md)")
     if used.secret not in ("", options.secret) and not options.published:
         yield ("was graded with a secret, but this command has "
                + ("a different one" if options.secret else "none"))

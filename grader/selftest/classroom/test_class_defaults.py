@@ -5,7 +5,8 @@ import pathlib
 from unittest import mock
 
 from classroom.results import staff_files, store
-from intake_class import IntakeClass
+from conclave.course import kit
+from intake_class import COURSE, IntakeClass
 
 GRADE = "class --lab rpc"
 ANN = pathlib.Path("rpc-results/students/ann")
@@ -58,3 +59,15 @@ class Regrade(IntakeClass):
                          ["ann's"])
         self.assertEqual((ANN / "kept/answers/DESIGN.md").read_text(), "mine")
         self.assertEqual(staff_files.found_in(ANN), ["kept"])
+
+    def test_results_keep_their_kit(self):
+        for course, option in (("", "--reassign"), ("kit = 9.1\n", "")):
+            self.write("course.ini", COURSE)
+            self.grade(1, "--reassign --fresh")
+            with mock.patch.object(kit, "number", lambda _: "9.1"):
+                self.assertIn("but this is kit 9.1", self.grade(2, status=2))
+                self.assertEqual(store.read(ANN).score, 1)
+                self.write("course.ini",
+                           COURSE.replace("[late]", f"{course}[late]"))
+                self.grade(2, option)
+                self.assertEqual(store.read(ANN).score, 2)

@@ -34,7 +34,7 @@ class InstantClass(Results):
                 (cli, "parser", functools.cache(cli.parser)),
                 (grading, "stages", functools.cache(grading.stages)),
                 (step_names, "shown", functools.cache(step_names.shown)),
-                (kit, "version", lambda _: "1.6"),
+                (kit, "version", lambda root: kit.number(root)),
                 (lab_doubts, "before_grading", lambda *_: []),
                 (similarity, "find", lambda *_: [])):
             patch = mock.patch.object(module, name, value)
