@@ -7,6 +7,7 @@ our file has only the rows that it is meant to change.
 from __future__ import annotations
 
 import copy
+import math
 from dataclasses import dataclass, replace
 from typing import AbstractSet, Mapping, Sequence
 
@@ -20,6 +21,7 @@ from ..marks.overrides import EXCUSED
 from ..marks.scaling import Request, scaled
 from ..reports.decision import Upload
 from ..reports.standing import Class
+from ..results.store import Graded
 from ..roster import enrollment, matching
 from ..roster.identity import label, named
 from ..roster.people import CANVAS, MOODLE, UNASSIGNED, Person, Roster
@@ -76,6 +78,9 @@ def draft(roster: Roster, column: int, most: float | None, told: Class,
           request: Request, posted: Posted) -> Draft:
     """`most` is the platform's maximum. Raises Trouble."""
     platform = roster.kind.title()
+    worth = _full_maximum(told)
+    if not request.scale and most in (None, worth) and _only_sampled(told):
+        request, most = replace(request, scale=True), worth
     warnings, lines = _about_maximum(platform, most, told, request.scale)
     found = matching.match(roster, [*told.rows, *told.dropped])
     filler = _Filler(roster, column, most, request, posted)
@@ -298,15 +303,43 @@ def entered_by_hand(roster: Roster, column: int, most: float | None,
     return found
 
 
+def _full_maximum(told: Class) -> float:
+    return max((mark.max_score for mark in told.marks), default=0.0)
+
+
+def _with_smaller_maximum(told: Class) -> list[Graded]:
+    worth, rows = _full_maximum(told), []
+    for row in told.graded:
+        mark = told.mark_of(row.student)
+        if mark.final and not mark.excused and mark.max_score < worth:
+            rows.append(row)
+    return rows
+
+
+def _only_sampled(told: Class) -> bool:
+    """Whether maximums differ, and only because not all were interviewed."""
+    sample, fewer = told.policy.sample, _with_smaller_maximum(told)
+    without = _full_maximum(told) - sum(
+        column.most for column in told.policy.manual.values()
+        if column.is_interview)
+    return sample is not None and bool(fewer) and all(
+        row.student not in sample
+        and math.isclose(told.mark_of(row.student).max_score, without)
+        for row in fewer)
+
+
 def _about_maximum(platform: str, most: float | None, told: Class, scale: bool
                    ) -> tuple[list[Notice], list[str]]:
     """Warnings and other lines. Raises Trouble."""
-    worth = max((mark.max_score for mark in told.marks), default=0.0)
+    worth, fewer = _full_maximum(told), _with_smaller_maximum(told)
     if scale and not most:
         raise Trouble("--scale needs the assignment's maximum points, but "
                       f"{platform}'s file has none; set the points in "
                       f"{platform}, and export the file again with the "
                       "'Points Possible' row")
+    if scale and most == worth and fewer:
+        return [], [f"{len(fewer)} of the grades had a smaller maximum, and "
+                    f"were scaled to {worth:g} points"]
     if scale:
         return [], [f"--scale changed nothing: both maximums are {worth:g}"
                     if most == worth else
@@ -316,11 +349,6 @@ def _about_maximum(platform: str, most: float | None, told: Class, scale: bool
             "other-maximum", "the assignment has {:g} points in {} but {:g} "
             "here; add --scale, or change the maximum in {}", most, platform,
             worth, platform)], []
-    fewer = []
-    for row in told.graded:
-        mark = told.mark_of(row.student)
-        if mark.final and not mark.excused and mark.max_score < worth:
-            fewer.append(row)
     return [notice("smaller-maximum",
                    "the maximum of {} is less than {:g} points; add --scale",
                    named(*fewer), worth)] if fewer else [], []

@@ -6,7 +6,6 @@ accepted grade is always posted as one value.
 
 from __future__ import annotations
 
-import argparse
 from dataclasses import asdict, dataclass, fields, replace
 from typing import Any, Iterable, Mapping, Sequence
 
@@ -21,15 +20,13 @@ _LISTED_REQUEST = "column", "scale", "missing"
 _LISTED_POSTING = "column", "maximum", "missing"
 
 
-def request_of(options: argparse.Namespace, plan: CourseFile,
-               labs: Sequence[str]) -> Request:
-    """Options come first, then the lab's keys, then the course's."""
+def request_of(plan: CourseFile, labs: Sequence[str]) -> Request:
+    """The lab's keys come first, then the course's."""
     lab = plan.labs.get(labs[0]) if len(labs) == 1 else None
     values: dict[str, Any] = {}
     for key in fields(Request):
         course = getattr(plan, key.name, key.default)
-        values[key.name] = getattr(options, key.name, None) or \
-            getattr(lab, key.name, course)
+        values[key.name] = getattr(lab, key.name, course)
     return Request(**values)
 
 

@@ -2,6 +2,7 @@
 """
 
 import pathlib
+import re
 from unittest import mock
 
 from classroom.results import staff_files, store
@@ -10,6 +11,9 @@ from intake_class import COURSE, IntakeClass
 
 GRADE = "class --lab rpc"
 ANN = pathlib.Path("rpc-results/students/ann")
+EXPORT = ("Student,ID,SIS Login ID,Section,A (1),B (2)\n"
+          "Points Possible,,,,{},10\n"
+          "Ann,91,ann,S,,\nBob,92,bob,S,,\nCem,93,cem,S,,\n")
 
 
 class Regrade(IntakeClass):
@@ -71,3 +75,40 @@ class Regrade(IntakeClass):
                            COURSE.replace("[late]", f"{course}[late]"))
                 self.grade(2, option)
                 self.assertEqual(store.read(ANN).score, 2)
+
+
+class Posting(IntakeClass):
+    """Ann and Bob have 8 of 10 points, and Cem has submitted nothing."""
+
+    def setUp(self):
+        super().setUp()
+        for name in "ann", "bob":
+            self.code(f"class/{name}/1-rpc/a.c", 8)
+        self.do(GRADE, None)
+
+    def post(self, most, options=""):
+        self.write("export.csv", EXPORT.format(most))
+        self.said = self.do(
+            f"--report rpc-results --canvas export.csv {options}", None)
+        for code in re.findall(r"--reviewed \w+", self.said):
+            self.do(f"--report rpc-results --canvas export.csv {options} "
+                    f"{code}", None)
+        return [row["A (1)"] for row in
+                self.table("rpc-results/canvas.csv", "ID").values()][1:]
+
+    def test_options_hold_until_a_command_or_the_course_changes_them(self):
+        posted = self.post(100, "--column A --scale --missing 0")
+        self.assertEqual(posted, ["80", "80", "0"])
+        self.assertEqual(self.post(100), posted)
+        self.assertIn("with --column A --scale --missing 0, as", self.said)
+        self.write("course.ini", COURSE + "missing = 1\n")
+        self.assertEqual(self.post(100), ["80", "80", "1"])
+        self.post(10, "--no-scale --missing none")
+        self.assertEqual(self.post(10), ["8", "8"])
+
+    def test_a_student_without_an_interview_is_scaled(self):
+        store.write_json(pathlib.Path("rpc-results", store.SAMPLE), ["ann"])
+        self.write("points.csv", "name,Interview (10)\nann,5\n")
+        self.assertEqual(self.post(20, "--column A --manual points.csv"),
+                         ["13", "16"])
+        self.assertNotIn("--scale", self.said)

@@ -244,15 +244,16 @@ class Posting(Course):
         self.do(f"{POST} --scale --accept")
         for more in "--missing 0", "", "--missing 0.0":
             self.do(f"{POST} --scale {more}")
-        for more in "", "--scale --missing 5", "--scale --column Lab_2":
+        for more in "--no-scale", "--missing 5", "--column Lab_2":
             self.assertIn("withheld", self.do(f"{POST} {more}", 1))
             self.assertEqual(self.uploads(), [])
         self.do(f"{POST} --scale --missing 5 --accept", 1)  # Lab 1 again
         self.assertEqual(self.cells(), ["90", "60", "5"])
         path = pathlib.Path("rpc-results/reported.json")  # as in kit 1.6
         store.write_json(path, {**store.read_json(path), "postings": {}})
-        codes = "".join(re.findall(r" --reviewed \w+", self.do(POST, 1)))
-        self.assertIn("had 90 and would get 9", self.do(POST + codes, 1))
+        plain = f"{POST} --no-scale"
+        codes = "".join(re.findall(r" --reviewed \w+", self.do(plain, 1)))
+        self.assertIn("had 90 and would get 9", self.do(plain + codes, 1))
         self.do(f"{POST} --scale")
 
     def test_a_new_missing_grade_is_compared_with_the_accepted_one(self):

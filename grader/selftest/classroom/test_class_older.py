@@ -222,7 +222,9 @@ class Older(Results):
         if not Older.today:
             Older.today = self.play(ROOT, "new", TERM + CORRECTIONS)
         self.assertEqual(Older.today, wanted)
-        self.assertEqual(self.play(ROOT, "upgraded", CORRECTIONS), wanted[3:])
+        (files, regrade), *reports = CORRECTIONS
+        self.assertEqual(self.play(ROOT, "upgraded", [
+            (files, f"{regrade} --reassign"), *reports]), wanted[3:])
         self.assertFalse((top / "upgraded/term.csv").exists())
         self.review_term(ROOT, "upgraded")
         self.assertEqual(
@@ -278,7 +280,9 @@ class Older(Results):
                 shutil.rmtree(self.folder / "kit", ignore_errors=True)
                 self.extract(commit)
                 self.play(self.folder / "kit", commit, RENAMES)
-                for step in ({}, "--report r"), RENAMES[1]:
+                files, regrade = RENAMES[1]
+                for step in (({}, "--report r"),
+                             (files, f"{regrade} --reassign")):
                     self.play(ROOT, commit, [step])
                     self.assertEqual("joined" in self.said, not step[0])
                     rows = self.table(f"{commit}/r/marks.csv", "student")
