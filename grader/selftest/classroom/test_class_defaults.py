@@ -50,6 +50,13 @@ class Regrade(IntakeClass):
         self.grade(3)
         self.assertEqual((ANN / "notes.txt").read_text(), "mine")
 
+    def test_a_page_of_a_rerun_is_the_kits(self):
+        self.grade(1)
+        (ANN / "pages").mkdir(exist_ok=True)
+        for name in "rerun.html", "notes.txt":
+            (ANN / "pages" / name).touch()
+        self.assertEqual(staff_files.found_in(ANN), ["pages/notes.txt"])
+
     def test_new_answers_replace_only_the_kits(self):
         self.code("class/ann/1-rpc/a.c", 1)
         self.write("class/ann/1-rpc/answers.md", "My answer.")
@@ -105,6 +112,7 @@ class Posting(IntakeClass):
         self.assertEqual(self.post(100), ["80", "80", "1"])
         self.post(10, "--no-scale --missing none")
         self.assertEqual(self.post(10), ["8", "8"])
+        self.assertIn("with --column A --missing none, as", self.said)
 
     def test_a_student_without_an_interview_is_scaled(self):
         store.write_json(pathlib.Path("rpc-results", store.SAMPLE), ["ann"])
