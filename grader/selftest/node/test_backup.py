@@ -121,8 +121,8 @@ class OneNode(BackupCluster):
             self.succeeds("--backup", "store.backup")
 
     def test_directories_of_all_released_kits_are_restored(self):
-        self.assertGreaterEqual(len(release_archives.KITS), 3)
-        for kit in release_archives.KITS:
+        self.assertGreaterEqual(len(release_archives.stored("kv")), 3)
+        for kit in release_archives.stored("kv"):
             copy = self.where / kit
             files = release_archives.unpack("kv", kit, copy, "data/")
             self.restore(copy, UNVERIFIED)
