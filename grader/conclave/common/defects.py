@@ -38,6 +38,7 @@ class Defect(str, enum.Enum):
     UNINITIALIZED = "uninitialized"
     USE_AFTER_FREE = "use-after-free"
     WAIT_IN_CALLBACK = "wait-in-callback"
+    WIDE_SHIFT = "wide-shift"
     ZERO_WAIT = "zero-wait"
 
     @property
@@ -144,6 +145,10 @@ _HINTS = {
         "Callbacks such as timers and stream handlers do not run in a "
         "coroutine. Start a coroutine with co_spawn, and wait in that "
         "coroutine.",
+    Defect.WIDE_SHIFT:
+        "A shift by a negative count, or by the type's width or more, is "
+        "undefined. Limit the count before you shift. The constant 1 has only "
+        "32 bits; UINT64_C(1) has 64.",
     Defect.ZERO_WAIT:
         "Check whether a division by 1000 rounds the remaining time down to 0 "
         "ms, and round up instead. Also check for a deadline that has passed "

@@ -248,6 +248,17 @@ static void planted(void)
 {
     LOG("bug", "%d", table.slots[raft.leader]); /* at */
 }"""),
+    ("shift exponent 64 is too large", ("at",), """
+static volatile int attempt = 64;
+static void planted(void)
+{
+    LOG("bug", "%llu", 10ull << attempt); /* at */
+}"""),
+    ("shift exponent -1 is negative", ("at",), """
+static void planted(void)
+{
+    LOG("bug", "%u", 1u << raft.leader); /* at */
+}"""),
     ("local variable after its function returned", ("at", "declared"), """
 static void reader(void *arg)
 {
