@@ -30,6 +30,9 @@ _PEOPLE, _MANUAL = "people.json", "manual.json"
 _COPYING_KITS = ("1.0", "1.1", "1.2", "1.3", "1.4")
 _CANVAS_IDS = ("SIS Login ID", "SIS User ID", "Integration ID")
 _MAX_NAMES = 5
+# The kit that introduced each of these rules, oldest first.
+_LATER_SAFETY_RULES = {"call_numbers": "1.22", "executes_once": "1.24",
+                       "true_replies": "1.24"}
 
 
 class _Table(NamedTuple):
@@ -256,7 +259,8 @@ def _was_not_told(student: store.Graded) -> bool:
         # Lab 1 has no safety test, so its deduction affects few students.
         matters = deduction.withheld if lab["name"] == "rpc" \
             else deduction.percent
-        since = "1.22" if "call_numbers" in deduction.violated else "1.9"
+        since = next((kit for rule, kit in _LATER_SAFETY_RULES.items()
+                      if rule in deduction.violated), "1.9")
         if matters and released.is_before(kit_files.package_kit(top) or "",
                                           since):
             return True

@@ -8,10 +8,11 @@ from conclave import RespError, backlogs, test
 
 from .messages import Service
 from .words import (CALLS, CALM, FAILED, FRAMES, HANDLERS, LONG_MS, MANY,
-                    MAX_BODY, MAX_ERROR, NO_METHOD, ROOMY, all_at_once,
-                    around, begin, begin_all, calls_again, check_answer,
-                    cluster_test, expecting, failed, fields, linked,
-                    peer_test, served, short, timed_out, until_served)
+                    MAX_BODY, MAX_ERROR, NO_METHOD, ROOMY,
+                    all_at_once, around, begin, begin_all, calls_again,
+                    check_answer, check_echo, cluster_test, expecting, failed,
+                    fields, harm_of, linked, peer_test, served, short, timed_out,
+                    until_served)
 
 MAX_PENDING = 65536  # RPC_MAX_PENDING
 
@@ -39,8 +40,8 @@ async def ten_thousand_timeouts(c):
     await c.cmd(2, "SERVICE.GATE", "OPEN")
     with c.hint("A call keeps its place in the pending table, however many "
                 "later calls come and go."):
-        check_answer(c, await slow.answer(LONG_MS / 1000 + 10), b"slow",
-                     "reply to the slow call")
+        check_echo(c, await slow.answer(LONG_MS / 1000 + 10), b"slow",
+                   "reply to the slow call")
     await calls_again(c, 1, 2)
 
 
@@ -310,7 +311,8 @@ async def large_bodies(c):
         c.check(reply == sent, expected=f"the same {len(sent)} bytes that were "
                                         "sent",
                 observed=f"{len(reply)} bytes that differ from the request"
-                if isinstance(reply, bytes) else short(reply))
+                if isinstance(reply, bytes) else short(reply),
+                violates=harm_of(reply, sent))
     for peer in 2, 1:
         [reply] = await all_at_once(c, 1, [("RPC.CALL", peer, "echo",
                                             body + b"!")])
@@ -342,8 +344,8 @@ async def _call_itself_together(c: Cluster) -> None:
             ("RPC.CALL", 1, "echo", f"own {number}", "TIMEOUT", LONG_MS)
             for number in range(count)])
         for number, reply in enumerate(replies):
-            check_answer(c, reply, b"own %d" % number,
-                         f"reply to call {number} of {count} to the node itself")
+            check_echo(c, reply, b"own %d" % number,
+                       f"reply to call {number} of {count} to the node itself")
 
 
 @cluster_test("A node calls itself without using the network",

@@ -11,9 +11,9 @@ from typing import Any, Sequence
 from conclave import Cluster, difference
 
 from .messages import Service
-from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin, begin_all,
-                    cluster_test, failed, fields, linked, peer_test,
-                    served, short)
+from .words import (EXECUTES_ONCE, LONG_MS, ONCE, REFUSED, TRUE_REPLIES, Seat,
+                    around, begin, begin_all, cluster_test, failed, fields,
+                    linked, peer_test, served, short)
 
 MOST_ADDS = 30                # with two bits each, in a reply of 63
 Operation = tuple[int, int]   # a client and its sequence
@@ -22,12 +22,15 @@ Operation = tuple[int, int]   # a client and its sequence
 Told = dict[int, tuple[str, int | None]]
 
 
-def check_adds(c: Cluster, told: Told, total: int) -> None:
+def check_adds(c: Cluster, told: Told, total: int,
+               is_unsafe: bool = False) -> None:
     """Each add that was answered counts once, any other at most once; and what
-    it found was there before it."""
+    it found was there before it. is_unsafe: the server handles retries."""
     for add, (name, found) in told.items():
         times = total >> 2 * add & 3
+        rule = EXECUTES_ONCE if times else TRUE_REPLIES
         c.check(times == 1 or times == 0 and found is None,
+                violates=rule if is_unsafe else "",
                 expected=f"{name} is executed " + (
                     "exactly once, because it returned "
                     "OK" if found is not None else
@@ -90,15 +93,23 @@ async def exactly_once(c):
                  reorder=(0.25, 12))
     await add_all(c, 4, [LONG_MS])
     with c.aside():
-        await c.cmd(3, "RPC.CALL", 3, "hold", 250, "ATTEMPT", 100,
-                    "TIMEOUT", 5000, "SESSION", "own")
-        begun = (await served(c, 3, "hold"))[0]
+        remote = await _executions_of_slow_call(c, 1)
+        begun = await _executions_of_slow_call(c, 3)
         c.check(begun == 1, observed=f"the call was executed {begun} times",
+                violates=EXECUTES_ONCE if remote == 1 and begun > 1 else "",
                 expected="a session's call to its own node is executed "
                          "exactly once",
                 hint="Pass client and sequence on every link, including the "
                      "link to the node itself.")
     await _refuse_after_execution(c)
+
+
+async def _executions_of_slow_call(c: Cluster, caller: int) -> int:
+    """How often node 3 executes a call that takes longer than an attempt."""
+    before = (await served(c, 3, "hold"))[0]
+    await c.cmd(caller, "RPC.CALL", 3, "hold", 250, "ATTEMPT", 100,
+                "TIMEOUT", 5000, "SESSION", "slow")
+    return (await served(c, 3, "hold"))[0] - before
 
 
 async def _refuse_after_execution(c: Cluster) -> None:
@@ -118,6 +129,7 @@ async def _refuse_after_execution(c: Cluster) -> None:
     await order.answer(40)
     times = await c.cmd(3, "SERVICE.COUNTER") - before
     c.check(times == 1, observed=f"the add was executed {times} times",
+            violates=EXECUTES_ONCE if times > 1 else "",
             expected="an add is executed exactly once, although its reply is "
                      "lost and a retry is refused",
             hint="A refusal says nothing about earlier attempts. Keep the "
@@ -218,6 +230,7 @@ class Clients:
         self.operations: dict[Operation, tuple[Any, dict[str, int]]] = {}
         self.asked: dict[int, Operation] = {}   # by call id
         self.waits: list[tuple[int, Any]] = []  # call ids and their streams
+        self.last_stream = seat.ask_on          # one that has not been reset
 
     async def ask(self, operation: Operation, stream: Any, **more: int) -> int:
         """One request; what an operation does is drawn when it is new."""
@@ -234,7 +247,7 @@ class Clients:
         return call
 
     async def ask_about(self) -> None:
-        """Many requests, on two streams; at last each client's latest."""
+        """Many requests, on two streams."""
         rng = self.c.rng
         streams = [self.seat.ask_on, await self.seat.peer.dial(1)]
         for _ in range(60):
@@ -257,8 +270,20 @@ class Clients:
                 streams[place] = await self.seat.peer.dial(1)
             elif fate:
                 self.waits.pop()
-        for operation in self.latest.items():
-            await self.ask(operation, streams[0])
+        self.last_stream = streams[0]
+
+    async def check_replies(self) -> None:
+        """Waits for the reply to each request that is still wanted."""
+        for call, stream in self.waits:
+            client, sequence = self.asked[call]
+            reply = await self.seat.answered(call, stream)
+            is_old = sequence < self.latest[client]
+            self.c.check(reply["outcome"] == 0
+                         or reply["outcome"] == REFUSED and is_old,
+                         observed=short(reply),
+                         expected=f"sequence {sequence} of client {client} "
+                                  "receives its reply")
+        self.waits = []
 
 
 @peer_test("Overlapping retries from two clients never execute twice",
@@ -272,13 +297,10 @@ async def two_clients(c):
     [seat] = await around(c, 1, 2)
     clients = Clients(c, seat)
     await clients.ask_about()
-    for call, stream in clients.waits:
-        client, sequence = clients.asked[call]
-        reply = await seat.answered(call, stream)
-        c.check(reply["outcome"] == 0 or reply["outcome"] == REFUSED
-                and sequence < clients.latest[client], observed=short(reply),
-                expected=f"sequence {sequence} of client {client} receives "
-                         "its reply")
+    await clients.check_replies()  # A new request could wake a forgotten one.
+    for operation in clients.latest.items():
+        await clients.ask(operation, clients.last_stream)
+    await clients.check_replies()
     await c.settle()
     told: dict[Operation, dict[str, Any]] = {}
     for frame in c.frames:
@@ -288,6 +310,7 @@ async def two_clients(c):
             first = told.setdefault(operation, reply)
             c.check(reply == first, observed=f"{short(reply)} in frame "
                     f"{frame.n}{difference(first, reply)}",
+                    violates=TRUE_REPLIES,
                     expected=f"every reply to sequence {operation[1]} of "
                              f"client {operation[0]} is the same: "
                              f"{short(first)}")
@@ -298,9 +321,10 @@ async def two_clients(c):
             adds[digit] = (f"the add with sequence {one[1]} of client "
                            f"{one[0]}",
                            told.get(one, {}).get("previous"))
-    check_adds(c, adds, await c.cmd(1, "SERVICE.COUNTER"))
+    check_adds(c, adds, await c.cmd(1, "SERVICE.COUNTER"), is_unsafe=True)
     begun = (await served(c, 1, "hold"))[0]
     holds = len(clients.operations) - len(adds)
     c.check(begun <= holds, observed=f"there were {begun} executions",
+            violates=EXECUTES_ONCE,
             expected=f"each of the {holds} slow operations is executed at "
                      "most once")

@@ -9,10 +9,10 @@ from conclave import (MAX_LENGTH, Failure, backlogs, encode_frame,
                       encode_request, test)
 
 from .messages import Service
-from .words import (CALLS, CALM, FRAMES, LONG_MS, MANY, MANY_MS, ROOMY, Seat,
-                    all_at_once, around, begin, begin_all, check_answer,
-                    cluster_test, expecting, fields, linked, peer_test,
-                    short, timed_out, until_served)
+from .words import (CALLS, CALM, FRAMES, LONG_MS, MANY, MANY_MS, ROOMY,
+                    TRUE_REPLIES, Seat, all_at_once, around, begin, begin_all,
+                    check_answer, check_echo, cluster_test, expecting, fields,
+                    linked, peer_test, short, timed_out, until_served)
 
 
 @test("A call reaches the named node and returns its reply", part="A", points=2,
@@ -81,9 +81,9 @@ async def split_anywhere(c):
         replies = await all_at_once(
             c, 1, [("RPC.CALL", 2, "echo", body) for body in bodies])
         for body, reply in zip(bodies, replies):
-            check_answer(c, reply, body,
-                         "reply to an echo call delivered in chunks of up to "
-                         f"{chunk} bytes")
+            check_echo(c, reply, body,
+                       "reply to an echo call delivered in chunks of up to "
+                       f"{chunk} bytes")
     await c.settle()
     c.check(not c.proxy.record.garbage, rule=FRAMES,
             expected="every byte that is sent belongs to a valid frame",
@@ -191,9 +191,11 @@ async def any_order(c):
     for request in asked:
         body = fields(c, request).get("body", b"")
         await seat.answer(request, body=body.upper())
-    for i in range(20):
-        check_answer(c, await order.answer(), f"CALL {i}".encode(),
-                     f"reply to call {i}")
+    bodies = [b"CALL %d" % i for i in range(20)]
+    for i, body in enumerate(bodies):
+        reply = await order.answer()
+        check_answer(c, reply, body, f"reply to call {i}",
+                     violates=TRUE_REPLIES if reply in bodies else "")
 
 
 @cluster_test("Many concurrent calls succeed despite delays and reordering",
@@ -211,8 +213,8 @@ async def many_at_once(c):
         for node in (1, 2)]
     for node, order in zip((1, 2), orders):
         for i in range(50):
-            check_answer(c, await order.answer(30), f"{node}/{i}".encode(),
-                         f"reply to call {i} of node {node}")
+            check_echo(c, await order.answer(30), f"{node}/{i}".encode(),
+                       f"reply to call {i} of node {node}")
     await c.heal()
     await c.cmd(2, "SERVICE.GATE", "CLOSED")
     waiting = []
@@ -226,11 +228,11 @@ async def many_at_once(c):
                            f"{len(waiting)} requests are served concurrently")
         for reply in await all_at_once(c, 1, count * [
                 ("RPC.CALL", 3, "echo", "quick", "TIMEOUT", LONG_MS)]):
-            check_answer(c, reply, b"quick", "reply to a call to node 3")
+            check_echo(c, reply, b"quick", "reply to a call to node 3")
     await c.cmd(2, "SERVICE.GATE", "OPEN")
     for i, order in enumerate(waiting):
-        check_answer(c, await order.answer(30), b"slow %d" % i,
-                     f"reply to call {i} to node 2")
+        check_echo(c, await order.answer(30), b"slow %d" % i,
+                   f"reply to call {i} to node 2")
 
 
 @peer_test("A late or duplicate reply is dropped", part="A", points=3,
@@ -259,8 +261,11 @@ async def late_reply(c):
     await c.sleep(50)
     await c.resume(1)
     reply = await order.answer()
+    # Code that does not drop duplicates yet may return both replies to this call.
+    is_of_another_call = reply in (b"the answer to first", b"the answer to nothing")
     check_answer(c, reply, b"the answer to second",
                  "reply to the second call",
+                 violates=TRUE_REPLIES if is_of_another_call else "",
                  hint=None if reply == b"the answer to first" else
                  "Compare the full 64-bit call id, because another call may "
                  "now use the same slot of the table. After a call's first "

@@ -10,7 +10,7 @@ from typing import Any, Dict, Iterator, Optional, Tuple
 
 from conclave import OUTCOMES, Breach, Frame, method_name, rule
 
-from .words import FRAMES, RETRIES
+from .words import CALLS, FRAMES, ONCE, RETRIES
 
 HEAD_BYTES = 20          # of a request's payload: budget, client, sequence
 OUTCOME_BYTES = 4        # of a reply's
@@ -169,5 +169,21 @@ def call_numbers(c: Any) -> None:
     no other call has both."""
 
 
+# A server that runs every request, or that answers an early retry wrongly, may only
+# be unfinished. So a check names one of these two rules only after the same test, or
+# a prerequisite, has seen the step's code work.
+@rule(source=ONCE, safety=True,
+      hint="Save the result of every execution, and keep it while its client may retry.")
+def executes_once(c: Any) -> None:
+    """A server that recognizes retries never executes a session's call twice."""
+
+
+@rule(source=CALLS, safety=True,
+      hint="Check which call a reply belongs to, and that all of its bytes are kept.")
+def true_replies(c: Any) -> None:
+    """A call that returns OK gets the whole reply of its own execution."""
+
+
 RULES = (requests_have_a_head, replies_have_an_outcome, answers_name_their_call,
-         call_ids_are_unique, streams_have_directions, call_numbers)
+         call_ids_are_unique, streams_have_directions, call_numbers,
+         executes_once, true_replies)

@@ -33,6 +33,8 @@ ONCE = "labs/1-rpc/retry.h, once_start (at most once: Birrell & Nelson, 1984)"
 GROUPS = "labs/1-rpc/group.h"
 SERVICE = "labs/1-rpc/service.h"
 
+EXECUTES_ONCE, TRUE_REPLIES = "executes_once", "true_replies"  # see rules.py
+
 
 def failed(reply: Any, outcome: str) -> bool:
     """Whether a command was answered with the error of this name."""
@@ -48,7 +50,7 @@ def steps_of(reply: Any) -> List[str]:
 
 
 def check_answer(c: Any, reply: Any, wanted: Any, what: str,
-                 hint: Optional[str] = None) -> None:
+                 hint: Optional[str] = None, violates: str = "") -> None:
     """A command was answered just so; wanted may name an error."""
     good = failed(reply, wanted) if isinstance(wanted, str) else reply == wanted
     observed = short(reply) + difference(wanted, reply)
@@ -57,7 +59,17 @@ def check_answer(c: Any, reply: Any, wanted: Any, what: str,
     c.check(good and not (isinstance(reply, RespError)
                           and not isinstance(wanted, str)),
             expected=f"{what}: {short(wanted)}", observed=observed,
-            hint=hint)
+            hint=hint, violates=violates)
+
+
+def harm_of(reply: Any, body: bytes) -> str:
+    """The rule that a call violates if it returns OK with another body."""
+    return TRUE_REPLIES if isinstance(reply, bytes) and reply != body else ""
+
+
+def check_echo(c: Any, reply: Any, body: bytes, what: str) -> None:
+    """Like check_answer, in a test that needs `echo`: OK with another body is unsafe."""
+    check_answer(c, reply, body, what, violates=harm_of(reply, body))
 
 
 def short(value: Any) -> str:
