@@ -133,17 +133,60 @@ async def _vote_after_failed_file(c: Cluster, two: Seat, term: int) -> None:
         two, = await sit_after_fault(c, 2)
 
 
+async def _append_during_sync(c: Cluster, two: Seat, prev: int,
+                              book: list[bytes]) -> int:
+    """Sends one request per entry, all during the slow sync of the first.
+    Returns the highest acknowledged index."""
+    async def send(position: int) -> int:
+        index = prev + position + 1
+        await c.sleep(position * SLOW_US // 5000)
+        msg = await said(c, two, Method.APPEND_ENTRIES, term=1, leader=2,
+                         prev_log_index=index - 1, prev_log_term=1,
+                         leader_commit=0, entries=[(1, book[position])])
+        return index if msg and msg["success"] and msg["match_index"] == index else prev
+
+    c.note(f"node 2 sends entry {prev + 1}, and {len(book) - 1} more during its sync")
+    return max(await asyncio.gather(*map(send, range(len(book)))))
+
+
+async def _second_batch_fails(c: Cluster) -> None:
+    """A store may write and sync several times per batch, so the fault moves along."""
+    faults = [*({"fail_at": sync} for sync in range(2, 5)),
+              *({"error_at": (operation, 1)} for operation in range(3, 7))]
+    book = commands("entry ", 1 + 3 * len(faults))
+    two, = await sit(c, 2)
+    await two.give(1, 0, 0, [(1, book[0])])
+    for prev, fault in zip(range(1, len(book), 3), faults):
+        await c.sleep(500)
+        c.may_give_up(1)
+        await c.disk.set(1, sync_us=SLOW_US, **fault)
+        acknowledged = await _append_during_sync(c, two, prev, book[prev:prev + 3])
+        await c.disk.set(1, sync_us=1000, error_at=(0, 0))
+        two, = await sit_after_fault(c, 2)
+        c.check(await two.has(1, acknowledged, 1), node=1, violates="durable",
+                expected=f"node 1 has entry {acknowledged}, which it acknowledged",
+                observed="the entry is missing after a restart",
+                hint="A caller that has waited for one batch may have to write the "
+                     "next. Return the result of that batch too.")
+        for last in range(prev, prev + 3):
+            await two.give(1, last, 1, [(1, book[last])])
+
+
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("A vote that could not be made durable is not granted",
+@test("A vote or an entry that could not be made durable is not acknowledged",
       part="A", points=2,
       peers=[2, 3], config=FILES, worlds=("sim",), rule=DISK,
-      about="term-kept", safety=True)
+      clusters=[{}, {"ids": (1, 2), "peers": (2,)}],
+      about=("term-kept", "durable"), safety=True)
 async def vote_on_bad_disk(c):
     """A candidate requests a vote from node 1 during a fault, and then asks
     again. The fault is one of these: a write or a sync fails or finds the
     disk full, or node 1's process crashes. A node that still runs must reply.
     If it grants the vote, it must remember that vote after a restart.
-    Finally, a request follows the failed sync of a new file."""
+    Finally, a request follows the failed sync of a new file. In a cluster of two,
+    entries arrive during a sync that succeeds, and a later write or sync fails."""
+    if len(c.ids) == 2:
+        return await _second_batch_fails(c)
     two, three = await sit(c, 2, 3)
     two, three = await _first_vote_fails(c, two)
     await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
