@@ -71,7 +71,7 @@ def candidates(files: Mapping[str, str], given: str, rng: random.Random
 
 def explains(result: TestResult) -> bool:
     """Whether a failure is more than a crash, a hang or a failed start."""
-    return result.status == FAILED and not result.at_start and \
+    return result.status == FAILED and not result.verdict.at_start and \
         not result.verdict.waited
 
 

@@ -219,7 +219,7 @@ class _Lab:
             key = next((key for key, test in keys if test == failure.name),
                        None)
             if key is not None and key.rule not in asked:
-                failure = failure.but(
+                failure = failure.with_verdict(
                     rule=failure.rule or self.trials[failure.name].spec.rule)
                 found.questions.append(
                     self.author.question(mutant, key, failure))

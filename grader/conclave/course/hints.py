@@ -69,8 +69,9 @@ def withheld(result: TestResult) -> TestResult:
             are_shown(result.name.partition("/")[0]):
         return result
     check = result.verdict.check
-    return result.but(hint="", line_hint="", first_hint="",
-                      check=check and replace(check, hint=""))
+    result = result.with_verdict(check=check and replace(check, hint=""))
+    result = result.with_evidence(hint="", first_hint="")
+    return result.with_diagnosis(hint=None, line_hint="")
 
 
 def needs_no_request(result: TestResult) -> bool:
@@ -81,17 +82,16 @@ def needs_no_request(result: TestResult) -> bool:
 
 def _is_certain(result: TestResult) -> bool:
     """Whether the hint is about what was observed, or how to run the test."""
-    evidence = result.evidence
     return bool(
-        result.location and evidence.diagnosis_label != "exited"
-        or result.headline.defect or evidence.hint_is_observed
+        result.diagnosis.location and result.diagnosis.label != "exited"
+        or result.headline.defect or result.evidence.hint_is_observed
         or not (result.was_run and result.counts)
         or result.part == own_tests.PART or result.kind == HUNTING)
 
 
 def shown(result: TestResult) -> str:
     """The hint, as the terminal, the page and `make debug` print it."""
-    hint = with_names(result.evidence.line_hint or result.hint)
+    hint = with_names(result.diagnosis.line_hint or result.hint)
     return hint if _is_certain(result) or not hint else POSSIBLY + hint
 
 
@@ -108,16 +108,16 @@ def fitted_to_disks(result: TestResult, rule: str) -> TestResult:
     """If no crash undid a write, a sync would have changed nothing. What the
     disks show then replaces the hint. `rule` is the violated one; a check that
     covers it knows more about its disk faults than the rule does."""
-    evidence = result.evidence
+    disk = result.evidence.disk
     if not result.hint or rule not in _ABOUT_SYNCS:
         return result
-    if result.broken and evidence.entry_fate in _BY_FATE:
-        return result.but(hint=_BY_FATE[evidence.entry_fate])
-    if result.broken and evidence.disk_failed:
-        return result.but(hint=_AFTER_FAILURE)
-    if evidence.lost_nothing and not evidence.entry_fate:
+    if result.broken and disk.entry_fate in _BY_FATE:
+        return result.with_evidence(hint=_BY_FATE[disk.entry_fate])
+    if result.broken and disk.has_failed:
+        return result.with_evidence(hint=_AFTER_FAILURE)
+    if disk.lost_nothing and not disk.entry_fate:
         hint = NOTHING_LOST
-        if not evidence.has_own_files:
+        if not disk.has_own_files:
             hint += f" {BUFFERED}"
-        return result.but(hint=hint, hint_is_observed=True)
+        return result.with_evidence(hint=hint, hint_is_observed=True)
     return result

@@ -25,9 +25,10 @@ def without_own_run(result: TestResult, reason: str) -> TestResult:
         expected="your submission contains all earlier labs, and they build",
         observed=f"not run with your own earlier labs: {reason}",
         was_run=False, own=True)
-    return result.but(verdict=verdict, worlds={}, evidence=Evidence(hint=(
+    evidence = Evidence(hint=(
         "Put every earlier lab that your course has not supplied into your "
-        "submission, and make sure that it builds.")))
+        "submission, and make sure that it builds."))
+    return result.with_records(verdict, evidence).with_execution(worlds={})
 
 
 def warnings(lab: Lab, tests: Iterable[str], lacking: Sequence[str]

@@ -27,16 +27,17 @@ _STOP_AT_ONCE = (Defect.ASSERTION, Defect.BAD_CALL, Defect.DIVISION_BY_ZERO,
 
 def explained(test: TestResult, sources: Sources) -> TestResult:
     """From what the graded run itself showed."""
-    test = test.but(disk=stacks.disk_sites(test.disk, sources))
+    test = test.with_diagnosis(
+        disk=stacks.disk_sites(test.evidence.disk.lines, sources))
     observed = sources.places(test.observed)
     if not observed:
         senders = stacks.senders(test, sources)
         if senders:  # Correct code waits too, if a peer is silent.
-            return test.but(diagnosis=senders)
-        return test.but(diagnosis=stacks.unanswered(test, sources),
-                        diagnosis_label="waiting")
+            return test.with_diagnosis(lines=senders)
+        return test.with_diagnosis(lines=stacks.unanswered(test, sources),
+                                   label="waiting")
     # The log of a node that crashed ends with its backtrace.
-    frames = [line for lines in test.logs.values() for line in lines
+    frames = [line for lines in test.evidence.logs.values() for line in lines
               if _IS_FRAME.match(line)]
     bug = Bug.parse(" /".join([test.observed, *frames]), sources,
                     test.verdict.defect)
@@ -48,34 +49,35 @@ def explained(test: TestResult, sources: Sources) -> TestResult:
     loops = stacks.loops(looping, sources)
     lines = bug.lines(MAX_DIAGNOSIS_ROWS - len(loops),
                       stacks.loop_heads(looping, sources))
-    test = _located(test, bug).but(
-        diagnosis=[*([bug.title] if recurses else []), *loops, *lines])
+    test = _located(test, bug).with_diagnosis(
+        lines=[*([bug.title] if recurses else []), *loops, *lines])
     if test.headline.status != CRASHED and not test.headline.defect:
         # A call of node_fatal, also in the kit, has only noticed a problem.
-        return test.but(diagnosis_label="exited")
+        return test.with_diagnosis(label="exited")
     if test.headline.defect is Defect.ASSERTION:  # So has an assertion.
-        test = test.but(diagnosis_label="noticed")
+        test = test.with_diagnosis(label="noticed")
     if test.headline.status != CRASHED:  # The student words other ends.
         return test
-    return test.but(hint=test.verdict.defect.hint or bug.hint or test.hint,
-                    line_hint=bug.line_hint)
+    return test.with_diagnosis(
+        hint=test.verdict.defect.hint or bug.hint or test.hint,
+        line_hint=bug.line_hint)
 
 
 def _located(test: TestResult, bug: Bug) -> TestResult:
-    return test.but(location=str(bug.place), functions=[
+    return test.with_diagnosis(location=str(bug.place), functions=[
         (place.path.rpartition("/")[2], place.function)
         for place in bug.stack])
 
 
 def blamed(test: TestResult, bug: Bug) -> TestResult:
     """Explains a failure by a memory bug that its rerun showed."""
-    if (test.location and bug.defect is test.verdict.defect
+    if (test.diagnosis.location and bug.defect is test.verdict.defect
             and bug.defect in _STOP_AT_ONCE):
         return test  # the graded run has shown the same crash
     title = textwrap.wrap(bug.title, WIDTH)
-    return _located(test, bug).but(
-        diagnosis=title + bug.lines(MAX_DIAGNOSIS_ROWS - len(title)),
-        diagnosis_label="cause", hint=bug.hint or test.hint,
+    return _located(test, bug).with_diagnosis(
+        lines=title + bug.lines(MAX_DIAGNOSIS_ROWS - len(title)),
+        label="cause", hint=bug.hint or test.hint,
         line_hint=bug.line_hint)
 
 

@@ -22,4 +22,5 @@ def measured(result: TestResult, record: Record, until: Moment) -> TestResult:
     if any(isinstance(one, Error) or isinstance(one, Sync) and one.has_failed
            for one in disks.events):
         faults.add("disk")
-    return result.but(faults=sorted(faults - {""}), frame_count=until.frames)
+    return result.with_evidence(effort=result.evidence.effort._replace(
+        faults=sorted(faults - {""}), frame_count=until.frames))

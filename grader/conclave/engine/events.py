@@ -51,11 +51,13 @@ class Pages(Protocol):
     def directory(self) -> pathlib.Path:
         ...
 
-    def write_timeline(self, scene: Scene, result: TestResult) -> str:
-        """Returns the page's name."""
+    def with_timeline(self, scene: Scene, result: TestResult) -> TestResult:
+        """Writes a page. The evidence gets its name and its chart."""
 
-    def update_report(self, result: TestResult) -> None:
-        """Gives a page what the diagnosis has found since it was written."""
+    def update_report(self, result: TestResult, lab: LabResult,
+                      submission: pathlib.Path | None) -> None:
+        """Writes a page again, with the diagnosis. A page of a `submission`
+        also has the fields that refer to the student's own files."""
 
     def write_plot(self, result: TestResult,
                    measurement: Measurement) -> pathlib.Path:

@@ -22,10 +22,12 @@ def concluded(result: TestResult, measurement: Measurement,
             except OSError as error:
                 figures.append(f"Cannot write the plot: {error.strerror}.")
             else:
-                result = result.but(plot=str(page))
+                result = result.with_evidence(plot=str(page))
                 figures.append(f"Plot: {short_path(page)} (and .svg)")
-    result = result.but(figures=figures)
+    result = result.with_evidence(figures=figures)
     if measurement.missed_target:
-        return result.but(status=FAILED, expected=measurement.missed_target,
-                          observed=measurement.result)
-    return result.but(observed="\n".join([measurement.result, *figures]))
+        return result.with_verdict(
+            status=FAILED, expected=measurement.missed_target,
+            observed=measurement.result)
+    return result.with_verdict(
+        observed="\n".join([measurement.result, *figures]))

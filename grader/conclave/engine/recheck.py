@@ -49,7 +49,8 @@ def run(trial: Trial, run_once: Run) -> TestResult:
     evidence = result.evidence
     if evidence.recheck:
         failure_memory.save(trial, [old for old in known if old not in due])
-    elif result.counts and not result.passed and not evidence.retimed:
+    elif result.counts and not (result.passed
+                                or evidence.reproduction.retimed):
         new = _to_remember(trial, result)
         others = [old for old in known
                   if (old.seed, old.rule) != (new.seed, new.rule)]
@@ -58,7 +59,7 @@ def run(trial: Trial, run_once: Run) -> TestResult:
 
 
 def _to_remember(trial: Trial, failure: TestResult) -> Remembered:
-    shrunk, whole = failure.evidence.shrunk, ""
+    shrunk, whole = failure.evidence.reproduction.shrunk, ""
     if shrunk:
         with contextlib.suppress(GraderError):  # The verdict stands.
             whole = explore.Explorer(trial).schedule(failure.seed).text
@@ -95,14 +96,16 @@ def _recheck(trial: Trial, passed: TestResult, due: Sequence[Remembered],
             f"Now {seeds + timings} runs passed")
     if timings:
         text += f"; {timings} of them had the same faults with other timings"
-    return passed.but(recheck=f"{text}.", seconds=seconds)
+    passed = passed.with_execution(seconds=seconds)
+    return passed.with_evidence(recheck=f"{text}.")
 
 
 def _explained(trial: Trial, brief: TestResult, due: Sequence[Remembered],
                run_once: Run) -> TestResult:
     """Repeats a failed run, now with the evidence."""
     if trial.retiming:
-        result = run_once(replace(trial, seed=brief.evidence.timing, seeds=1))
+        timing = brief.evidence.reproduction.timing
+        result = run_once(replace(trial, seed=timing, seeds=1))
         note = (f"Seed {brief.seed} passes now, but its faults still cause a "
                 "failure with another timing.")
     else:
@@ -111,7 +114,7 @@ def _explained(trial: Trial, brief: TestResult, due: Sequence[Remembered],
     if result.passed:  # The node does not behave the same twice.
         return brief
     if trial.retiming or brief.seed not in (failure.seed for failure in due):
-        return result.but(notes=[note, *result.evidence.notes])
+        return result.with_evidence(notes=[note, *result.evidence.notes])
     return result
 
 

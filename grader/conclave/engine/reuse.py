@@ -74,7 +74,8 @@ class Reuse:
                 return None
             if not unpacker.eof:
                 self._cut.setdefault(lab, {})[_script(trial)] = entry[1]
-        return TestResult.from_data(entry[0]).but(reused=True, seconds=0.0)
+        result = TestResult.from_data(entry[0])
+        return result.with_execution(reused=True, seconds=0.0)
 
     def keep(self, trial: Trial, result: TestResult) -> None:
         """Stores a pass, and forgets an earlier pass after a failure. A pass

@@ -66,9 +66,9 @@ def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
         if has_wrong_vote and not culprit and \
                 VOTING_LAB not in build.solutions:
             culprit = VOTING_LAB
-    blamed = failure.but(culprit=culprit)
-    if culprit == VOTING_LAB and failure.evidence.wrong_voter is not None:
-        blamed = blamed.but(hint="")  # It is about the test's own lab.
+    blamed = failure.with_diagnosis(culprit=culprit)
+    if culprit == VOTING_LAB and failure.evidence.wrong_vote is not None:
+        blamed = blamed.with_diagnosis(hint="")  # It is about the later lab.
     return grade.with_result(failure, blamed)
 
 
@@ -76,9 +76,9 @@ def _has_wrong_vote(failure: TestResult, trial: Trial, recipe: Recipe) -> bool:
     """Whether the student's lab 2 decided a wrong vote in a later lab's test.
     After a restart, their store may be what forgot the term or the vote."""
     own = [copy.name for copy in recipe.copies]
-    evidence = failure.evidence
-    return evidence.wrong_voter is not None and VOTING_LAB in own[:-1] and \
-        not (trial.guests or evidence.voter_restarted and _STORE_LAB in own)
+    vote = failure.evidence.wrong_vote
+    return vote is not None and VOTING_LAB in own[:-1] and \
+        not (trial.guests or vote.has_restarted and _STORE_LAB in own)
 
 
 def _search(build: MixedBuild, trial: Trial, earlier: Sequence[str],

@@ -43,7 +43,7 @@ def from_sources(grade: Grade, build: Build) -> Grade:
         with optional("the search for the failure's line"):
             explained = hints.withheld(explain.explained(test, sources))
             grade = grade.with_result(test, explained)
-            _update_page(build, explained)
+    _update_pages(build, grade, ())
     with optional("the list of the compiler's warnings"):
         grade = replace(grade, compiled=own_warnings.in_output(
             "".join(builder.messages), str(builder._shown(builder.folder))))
@@ -57,6 +57,7 @@ def by_replays(grade: Grade, build: Build, check: Check,
     `changed` gives the functions that the student has edited lately."""
     checks = MemoryChecks(Sources(build.builder.sources), live)
     explained: list[Bug] = []
+    drawn = _failed(grade)
     try:
         for lab in () if grade.interrupted or grade.ran_away else grade.labs:
             with optional("the memory check"):
@@ -78,8 +79,7 @@ def by_replays(grade: Grade, build: Build, check: Check,
                                      changed)
     except KeyboardInterrupt:
         checks.notices.append("The diagnosis was interrupted.")
-    for test in _failed(grade):
-        _update_page(build, test)
+    _update_pages(build, grade, drawn)
     with optional("the list of warnings"):
         grade = _with_warnings(grade, build, checks, explained)
     return grade
@@ -93,10 +93,17 @@ def _failed(grade: Grade) -> list[TestResult]:
             and (did_fail(test) or test in reported)]
 
 
-def _update_page(build: Build, test: TestResult) -> None:
-    if test.page and build.order.pages:
-        with optional("the timeline page"), contextlib.suppress(OSError):
-            build.order.pages.update_report(test)
+def _update_pages(build: Build, grade: Grade, drawn: Sequence[TestResult]
+                  ) -> None:
+    """The pages of the results in `drawn` are up to date."""
+    order = build.order
+    labs = {lab.name: lab for lab in grade.labs}
+    for test in _failed(grade):
+        if order.pages and test.evidence.page and test not in drawn:
+            with optional("the timeline page"), contextlib.suppress(OSError):
+                order.pages.update_report(
+                    test, labs[test.name.partition("/")[0]],
+                    None if order.official else order.folder)
 
 
 def _check_memory(lab: LabResult, build: Build, checks: MemoryChecks,
@@ -126,7 +133,7 @@ def _with_warnings(grade: Grade, build: Build, checks: MemoryChecks,
     failed = _failed(grade)
     # After a failure, the list of changed files may have left the screen.
     calls = [call.text for call in build.builder.salvage.forbidden_calls
-             if failed and not any(test.location.endswith(call.place)
+             if failed and not any(test.diagnosis.location.endswith(call.place)
                                    for test in failed)][:2]
     compiled = grade.compiled
     if build.order.is_for_learn:  # It has got both, and arranges them itself.

@@ -33,16 +33,17 @@ def shortened(failure: TestResult, trial: Trial) -> TestResult:
     the fewest steps. A randomized test is already shrunk."""
     if trial.spec.seeds == 1 or trial.spec.kind == EXPLORATION \
             or failure.world != SIM or failure.verdict.ran_away \
-            or failure.evidence.step_count <= FEW_STEPS:
+            or _steps(failure) <= FEW_STEPS:
         return failure
     shorter = _in_worker(lambda: _shortest(failure, trial))
     if shorter is None:
         return failure
-    return hints.withheld(failure.but(
+    result = failure.with_records(evidence=shorter.evidence)
+    result = result.with_evidence(advice=failure.evidence.advice)
+    result = result.with_execution(seed=shorter.seed, replay=shorter.replay)
+    return hints.withheld(result.with_verdict(
         expected=shorter.expected, observed=shorter.verdict.observed,
-        check=shorter.verdict.check, cited=shorter.verdict.cited,
-        evidence=shorter.evidence, advice=failure.advice, seed=shorter.seed,
-        replay=shorter.replay))
+        check=shorter.verdict.check, cited=shorter.verdict.cited))
 
 
 def _shortest(failure: TestResult, trial: Trial) -> TestResult | None:
@@ -54,12 +55,12 @@ def _shortest(failure: TestResult, trial: Trial) -> TestResult | None:
         other = trial.with_seed(failure.seed + number * stride)
         result = workers.run(replace(other, brief=True, html=None))
         if _kind(result) == _kind(failure) and \
-                result.evidence.step_count < best.evidence.step_count:
+                _steps(result) < _steps(best):
             best = result
         if result.passed or result.held:
             whole_runs += 1
         if whole_runs == trial.spec.seeds or result.verdict.ran_away \
-                or best.evidence.step_count <= FEW_STEPS:
+                or _steps(best) <= FEW_STEPS:
             break
     if best is failure:
         return None
@@ -67,10 +68,14 @@ def _shortest(failure: TestResult, trial: Trial) -> TestResult | None:
     return best if _kind(best) == _kind(failure) else None
 
 
+def _steps(result: TestResult) -> int:
+    return result.evidence.effort.step_count
+
+
 def _kind(result: TestResult) -> tuple[object, ...]:
     """The rule or check that failed, and all that a score can depend on."""
-    return (result.broken, result.checked_at, result.status, result.held,
-            result.own, result.verdict.violated, result.verdict.defect)
+    return (result.broken, result.verdict.checked_at, result.status,
+            result.held, result.own, result.violated, result.verdict.defect)
 
 
 def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]

@@ -86,7 +86,8 @@ def settle(lab: LabResult) -> LabResult:
     if lab.frontier is None or lab.frontier.work is not Work.UNKNOWN:
         return lab
     test = test_of(lab)
-    if test.location and not _only_ignores_cancellation(test) or test.culprit:
+    if test.diagnosis.location and not _only_ignores_cancellation(test) \
+            or test.diagnosis.culprit:
         return replace(lab, frontier=replace(lab.frontier, work=Work.EDITED))
     return _waiting(lab, [*lab.waiting_steps, lab.frontier.step])
 
@@ -154,5 +155,6 @@ def _marked(lab: LabResult, run: Run, labels: Collection[str]) -> Run:
         step = check_of(lab, test)
         if step and step.label in labels and test.counts:
             waiting.add(test.name)
-    return run.map(lambda test: test.but(unwritten=not test.passed and (
-        test.name in waiting or test.needs in waiting)))
+    return run.map(lambda test: test.with_standing(
+        unwritten=not test.passed and (test.name in waiting
+                                       or test.needs in waiting)))

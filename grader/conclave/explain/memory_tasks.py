@@ -102,7 +102,7 @@ class MemoryTasks:
         runs = [replace(run, tests=[
             self._latest[test.name, run.stack]
             if (test.name, run.stack) in self._latest
-            else test.but(status=PASSED if test.was_run else test.status)
+            else test.with_verdict(status=PASSED) if test.was_run else test
             for test in run.tests]) for run in lab.runs]
         return replace(lab, runs=award(runs))
 

@@ -39,7 +39,7 @@ def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
     lab, failure = reported(grade) or (None, None)
     if lab is None or failure is None or grade.interrupted:
         return grade
-    if failure.location and failure.headline.status == CRASHED:
+    if failure.diagnosis.location and failure.headline.status == CRASHED:
         return grade
     try:
         spectrum = _measure(lab, failure, builder, trials)
@@ -51,8 +51,8 @@ def add(grade: Grade, builder: Builder, trials: Sequence[Trial],
     found = ranked(spectrum, {stage: short_path(folder) for stage, (folder, _)
                               in builder.sources.items()})
     functions = [(os.path.basename(one.path), one.function) for one in found]
-    return grade.with_result(failure, failure.but(
-        suspects=found, functions=functions or failure.evidence.functions))
+    return grade.with_result(failure, failure.with_diagnosis(
+        suspects=found, functions=functions or failure.diagnosis.functions))
 
 
 def ranked(spectrum: ranking.Spectrum, directories: dict[str, str]
@@ -90,8 +90,8 @@ def _measure(lab: LabResult, failure: TestResult, builder: Builder,
             sum(one.test in passed for one in sample) < MIN_PASSING:
         return None
     stages = [lab.folder]
-    if failure.culprit:
-        stages = [failure.culprit]
+    if failure.diagnosis.culprit:
+        stages = [failure.diagnosis.culprit]
     elif passes_on_reference(lab, failure):
         stages = [folder.name for folder in recipe.copies
                   if folder.name != lab.folder]

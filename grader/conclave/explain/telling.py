@@ -112,7 +112,7 @@ def earliest(lab: LabResult, tests: Sequence[TestResult]
     if not tests:
         return None
     failed = {one.name for one in tests}
-    causes = {one.symptom_of for one in tests}
+    causes = {one.verdict.symptom_of for one in tests}
     readme = assignment(lab)
     order = [*tasks.of_lab(readme.parent), None]
     explained = explained_rules(lab, tests)
@@ -162,10 +162,10 @@ def is_unwritten(lab: LabResult, test: TestResult) -> bool:
 def _effort(test: TestResult) -> int:
     """The logarithm of a run's length, so that lengths are similar unless they
     differ by about a factor of two. Each kind of fault is a factor of four."""
-    evidence = test.evidence
-    length = (evidence.step_count or len(test.story)) + (
-        evidence.frame_count + evidence.command_count) // _FRAMES_PER_STEP
-    return length.bit_length() + 2 * len(evidence.faults)
+    effort = test.evidence.effort
+    length = (effort.step_count or len(test.evidence.story)) + (
+        effort.frame_count + effort.command_count) // _FRAMES_PER_STEP
+    return length.bit_length() + 2 * len(effort.faults)
 
 
 def reported(grade: Grade) -> tuple[LabResult, TestResult] | None:
@@ -187,8 +187,8 @@ def _failures(grade: Grade) -> Iterator[tuple[LabResult, TestResult]]:
 
 def passes_on_reference(lab: LabResult, failure: TestResult) -> bool:
     """Whether the bug is probably in the student's earlier labs."""
-    if failure.culprit is not None:
-        return bool(failure.culprit)
+    if failure.diagnosis.culprit is not None:
+        return bool(failure.diagnosis.culprit)
     other = lab.run(ON_REFERENCE)
     return failure.stack == OWN and other is not None and any(
         one.name == failure.name and (one.passed or one.stack == OWN)
@@ -206,5 +206,6 @@ def assignment(lab: LabResult) -> pathlib.Path:
 
 def _says_little(test: TestResult) -> tuple[bool, ...]:
     """What sorts a test behind others; of equals the first stays first."""
-    has_no_scenario = test.kind == EXPLORATION and len(test.story) <= 1
+    steps = test.evidence.story
+    has_no_scenario = test.kind == EXPLORATION and len(steps) <= 1
     return has_no_scenario, test.headline.waited

@@ -99,16 +99,18 @@ def play(trial: Trial) -> TestResult:
             more = len(counted.convicted) - len(mine)
             observed += f" and {more} of the hidden ones"
         else:
-            result = result.but(
+            result = result.with_evidence(
                 hint="For full points, your hunts must also catch some of the "
                 "hidden nodes, which run only in official grading. For "
                 f"details, run: grader/hunt {spec.name}")
-        result = result.but(story=told.matrix(played) + told.remarks(played))
+        result = result.with_evidence(
+            story=told.matrix(played) + told.remarks(played))
     except NoHunts as error:
         observed = f"{spec.name}.py: {error}"
     except FileNotFoundError:
         observed = f"{spec.name}.py is missing"
-    return result.but(status=PASSED if earned == spec.points else FAILED,
-                      expected=f"your hunts catch {ENOUGH} buggy nodes",
-                      observed=observed, earned=earned,
-                      seconds=time.monotonic() - began)
+    result = result.with_execution(seconds=time.monotonic() - began)
+    return result.with_verdict(
+        status=PASSED if earned == spec.points else FAILED,
+        expected=f"your hunts catch {ENOUGH} buggy nodes",
+        observed=observed, earned=earned)

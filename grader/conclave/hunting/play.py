@@ -157,8 +157,8 @@ def _play(order: dict[str, Any], spec: Test, guard: Guard, pipes: list[int]
     if result.status == GRADER_ERROR:  # the hunt raised something else
         found["expected"] = "the hunt raises no exception"
     if pages is not None:
-        found.update(story=result.story, frames=result.frames,
-                     logs=result.logs)
+        found.update(story=result.evidence.story, frames=result.frames,
+                     logs=result.evidence.logs)
     return found
 
 

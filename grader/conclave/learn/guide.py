@@ -5,8 +5,6 @@ locate/locating.py asks these questions, and explains each of them.
 
 from __future__ import annotations
 
-import contextlib
-import itertools
 import pathlib
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Callable, Collection, Mapping, Sequence
@@ -25,11 +23,12 @@ from ..course.tasks import Task
 from ..explain import telling
 from ..explain.student import LabWork
 from ..reports.layout import Part
-from ..locate.locating import Guide, Place
+from ..locate.locating import Guide, NeedsCheck, Place, Unchecked
 from . import work_signs
 from .code import LabCode
 
 if TYPE_CHECKING:  # A passing grade must not wait for these to load.
+    from .check import Outcome
     from .progress import Progress
 
 _REPORT_SIZE = 80, 20  # columns and rows
@@ -47,9 +46,15 @@ class StudentGuide(Guide):
     # The labs of which all tests are graded, with their directories.
     whole_labs: Mapping[str, str] = field(default_factory=dict)
     is_verbose: bool = False
-    show_progress: Callable[[str], None] = field(default=print)
     by_lab: dict[str, Progress] = field(default_factory=dict)
     _work: dict[str, LabWork | None] = field(default_factory=dict)
+    # About the checks that this guide has asked for:
+    _outcomes: dict[NeedsCheck, Outcome | None] = field(default_factory=dict)
+    _asking: Progress | None = None  # It records the next outcome.
+    _is_interrupted: bool = False
+    _tried_below: set[str] = field(default_factory=set)
+    _tried_on_route: set[str] = field(default_factory=set)
+    _found_below: dict[object, Place | None] = field(default_factory=dict)
 
     def _progress(self, lab: str = "") -> Progress:
         """With `lab` on the route in any case."""
@@ -118,20 +123,13 @@ class StudentGuide(Guide):
         """Whether its check passes, or None if this grade may not run it."""
         if not self.is_local:
             return None
-        from . import check
         progress = self._progress(step.lab)
         own = next((other for other in progress.steps if other.id == step.id),
                    None)
         if own is None:
             return None
         if not progress.is_checked(own) and switches.is_on(switches.SUSPECTS):
-            with contextlib.suppress(KeyboardInterrupt):  # The report follows.
-                self.show_progress(f"checking {step.name}")
-                outcome = check.run(
-                    self.root, self.submission,
-                    [step.id, "--world=sim", "--no-memory-checks"],
-                    switched_off=[switches.LAST_FAILURES])
-                progress.record(outcome.passed)
+            self._ask(progress, [own], f"checking {step.name}")
         if not progress.is_checked(own):
             return None
         return progress.verdict(own).passed
@@ -139,6 +137,15 @@ class StudentGuide(Guide):
     def below(self, lab: LabResult, step: Task | None,
               failure: TestResult | None, checked: Collection[str] = ()
               ) -> Place | None:
+        """The first answer stands, although later checks may add verdicts."""
+        key = lab.name, step and step.id, failure and failure.name
+        if key not in self._found_below:
+            self._found_below[key] = self._below(lab, step, failure, checked)
+        return self._found_below[key]
+
+    def _below(self, lab: LabResult, step: Task | None,
+               failure: TestResult | None, checked: Collection[str]
+               ) -> Place | None:
         stack = failure.stack if failure else lab.counted.stack
         supplied = () if stack == OWN else lab.partly_supplied
         if stack != OWN and not supplied or not self.is_local \
@@ -148,7 +155,7 @@ class StudentGuide(Guide):
         from . import earlier_labs  # A passing check does not need it.
         progress = self._progress(lab.name)
         above = progress.itinerary.step_of(lab.name, step)
-        blamed = failure and failure.culprit or ""
+        blamed = failure and failure.diagnosis.culprit or ""
         if not blamed and any(other.folder in supplied
                               for other in progress.steps):
             return None  # This run has replaced a lab of the student's.
@@ -159,29 +166,59 @@ class StudentGuide(Guide):
         # Without a failure here, no written step below may fail either.
         args = blamed, failure is None
         may_run = switches.is_on(switches.SUSPECTS)
-        with contextlib.suppress(KeyboardInterrupt):  # The report follows.
-            if may_run and not are_cleared:
-                earlier_labs.check_until_first(progress, above,
-                                               self.show_progress, *args)
+        if may_run and not are_cleared and not self._is_interrupted:
+            tried = self._tried_below
+            if batch := earlier_labs.next_to_check(progress, above, tried,
+                                                   *args):
+                tried.update(other.id for other in batch)
+                self._ask(progress, batch, f"checking your {batch[0].folder}; "
+                                           "Ctrl-C skips this")
         for first in earlier_labs.lacking(progress, above, *args):
             is_shown = may_run and not failure and progress.is_started(first)
             return Place(first.task, reason=earlier_labs.note(progress, first),
                          command=f"{progress.command} TASK={first.name}",
-                         failure=self._explained(first) if is_shown else ())
+                         failure=self._explained(progress, first)
+                         if is_shown else ())
         return None
 
-    def _explained(self, step: Step) -> list[str]:
+    def _explained(self, progress: Progress, step: Step) -> list[str]:
         """The short report that `make learn` has for a step."""
-        from . import fitting, check
-        args = [step.id, "--world=sim"]
-        with contextlib.suppress(KeyboardInterrupt):
-            self.show_progress(f"examining {step.name}")
+        from . import fitting
+        outcome = self._ask(progress, [step], f"examining {step.name}",
+                            is_diagnosed=True)
+        if outcome is None:
+            return []
+        parts = [Part(*fields) for fields in outcome.parts
+                 if fields[0] != "hint"]
+        return [line.text for line in fitting.fit(parts, *_REPORT_SIZE)]
+
+    def _ask(self, progress: Progress, steps: Sequence[Step], activity: str,
+             is_diagnosed: bool = False) -> Outcome | None:
+        """The outcome of a check. Raises Unchecked the first time."""
+        check = NeedsCheck(tuple(step.id for step in steps), activity,
+                           is_diagnosed)
+        if check not in self._outcomes:
+            self._asking = progress
+            raise Unchecked(check)
+        return self._outcomes[check]
+
+    def run_check(self, needed: NeedsCheck) -> None:
+        from . import check
+        assert self._asking is not None
+        args = [*needed.steps, "--world=sim"]
+        if not needed.is_diagnosed:
+            args.append("--no-memory-checks")
+        self._outcomes[needed] = None
+        try:
             outcome = check.run(self.root, self.submission, args,
                                 switched_off=[switches.LAST_FAILURES])
-            parts = [Part(*fields) for fields in outcome.parts
-                     if fields[0] != "hint"]
-            return [line.text for line in fitting.fit(parts, *_REPORT_SIZE)]
-        return []
+        except KeyboardInterrupt:  # The report follows.
+            self._is_interrupted = True
+            return
+        self._outcomes[needed] = outcome
+        if not needed.is_diagnosed:
+            self._asking.record(outcome.passed)
+            self._asking.leads.update(outcome.leads)
 
     def following(self, grade: Grade) -> Place | None:
         if self.courses is None:
@@ -227,7 +264,7 @@ class StudentGuide(Guide):
                     seen: set[str], graded_labs: Collection[str]
                     ) -> Place | None:
         """A step that may be written already is checked before it is named."""
-        for checks in itertools.count():
+        while True:
             step = progress.first_open(steps, is_final=True)
             if step is None:
                 return None
@@ -237,7 +274,8 @@ class StudentGuide(Guide):
                     or not progress.code(step.folder).is_started \
                     or step.new_code and not is_written:
                 return place
-            if checks == _MAX_CHECKS:
+            self._tried_on_route.add(step.id)
+            if len(self._tried_on_route) > _MAX_CHECKS:
                 break
             passes = self._verdict(step.task)
             if passes is None and is_written:

@@ -38,13 +38,14 @@ def step_of(lab: LabResult, test: TestResult) -> Task | None:
 def of(lab: LabResult, test: TestResult) -> Lead | None:
     """None for a student's own test, in a lab without steps, and if nothing
     points to one of the many steps that a test covers."""
-    if test.culprit and (lead := _in_blamed_lab(test, test.culprit)):
+    culprit = test.diagnosis.culprit
+    if culprit and (lead := _in_blamed_lab(test, culprit)):
         return lead
     step, check = step_of(lab, test), check_of(lab, test)
     if step is None or check is None:
         return None
-    if test.culprit:
-        return Lead(check, f"Nothing points to one step of your {test.culprit}"
+    if culprit:
+        return Lead(check, f"Nothing points to one step of your {culprit}"
                            f". This test belongs to {check.name}.")
     steps = tasks.of_lab(telling.assignment(lab).parent)
     results = _results_by_step(lab, test.stack)
@@ -64,7 +65,7 @@ def of(lab: LabResult, test: TestResult) -> Lead | None:
         return lead
     is_general = not step.code or \
         step not in tasks.owners(telling.assignment(lab).parent, test.name)
-    if is_general and test.evidence.functions:
+    if is_general and test.diagnosis.functions:
         on_rule = _steps_about(lab.folder, {test.headline.broken})
         # A test that only violated a rule counts for that rule's steps.
         if telling.came_across(test):
@@ -93,12 +94,12 @@ def of(lab: LabResult, test: TestResult) -> Lead | None:
 
 def _by_crash(lab: LabResult, test: TestResult, step: Task) -> Lead | None:
     """The code of a later step may crash in an earlier step's test."""
-    if not (lab.frontier and test.location
+    if not (lab.frontier and test.diagnosis.location
             and test.headline.status == CRASHED):
         return None
     steps = telling.required_steps(lab)
     # A function that no step lists belongs to its caller.
-    function = next((called for called in test.evidence.functions
+    function = next((called for called in test.diagnosis.functions
                      if any(called in other.code for other in steps)), None)
     for other in steps:
         if function in other.new_code and other.line > step.line and \
@@ -165,7 +166,7 @@ def _in_blamed_lab(test: TestResult, folder: str) -> Lead | None:
     if lead := _by_function(test, tasks.of_lab(directory)):
         return lead
     rules, subject = {test.headline.broken}, "the violated rule"
-    if folder == VOTING_LAB and test.evidence.wrong_voter is not None:
+    if folder == VOTING_LAB and test.evidence.wrong_vote is not None:
         rules, subject = set(VOTE_RULES), "voting"
     return next((Lead(step, f"{step.name} has a test of {subject}.")
                  for step in _steps_about(folder, rules)
@@ -186,8 +187,9 @@ def _steps_about(folder: str, rules: set[str]) -> list[Task]:
 
 def _by_function(test: TestResult, steps: Sequence[Task]) -> Lead | None:
     """The first of `steps` that edits the most suspect function."""
-    where = "is a suspect" if test.suspects else "was on the call stack"
-    for file, function in test.evidence.functions:
+    where = "is a suspect" if test.diagnosis.suspects \
+        else "was on the call stack"
+    for file, function in test.diagnosis.functions:
         for step in steps:
             if (file, function) in step.code and not step.optional:
                 return Lead(step, f"{step.name} edits {function}, which "

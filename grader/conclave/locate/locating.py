@@ -52,8 +52,29 @@ class Located:
     place: Place | None = None
 
 
+@dataclass(frozen=True)
+class NeedsCheck:
+    """A check that must run before the student can be located."""
+
+    steps: tuple[str, ...]  # their ids
+    activity: str           # for the progress line
+    is_diagnosed: bool = False
+
+
+class Unchecked(Exception):
+    """A guide cannot answer yet."""
+
+    def __init__(self, needed: NeedsCheck):
+        self.needed = needed
+
+
 class Guide(Student):
-    """Also knows the student's route. This one knows nothing."""
+    """Also knows the student's route. This one knows nothing. Another one may
+    raise Unchecked, but only once for each check."""
+
+    def run_check(self, needed: NeedsCheck) -> None:
+        """Grades some steps in another process, and keeps the outcome. Only
+        pipeline.py calls this."""
 
     def following(self, grade: Grade) -> Place | None:
         """The route's next step after those that have passed."""
@@ -67,7 +88,7 @@ class Guide(Student):
         return None
 
     def passes(self, step: Task) -> bool:
-        """Whether a step's whole check passes. This may run the check."""
+        """Whether a step's whole check passes."""
         return False
 
     def with_changes(self, place: Place, failed: Task | None,
@@ -77,8 +98,16 @@ class Guide(Student):
         return place
 
 
-def locate(grade: Grade, guide: Guide, workspace: Workspace) -> Located:
-    """The guide may run the checks of earlier labs."""
+def locate(grade: Grade, guide: Guide, workspace: Workspace
+           ) -> Located | NeedsCheck:
+    """Runs nothing. Call it again after the check that it asks for."""
+    try:
+        return _locate(grade, guide, workspace)
+    except Unchecked as unchecked:
+        return unchecked.needed
+
+
+def _locate(grade: Grade, guide: Guide, workspace: Workspace) -> Located:
     failure = failures.last(grade, workspace)
     place = None
     if not (grade.official or any(map(failures.has_build_errors, grade.labs))
@@ -113,8 +142,8 @@ def _place(grade: Grade, failure: Failure | None, guide: Guide, learn: str
             and guide.passes(place.step):
         place = _at(step, f"{place.reason} That step passes, and this test "
                           f"belongs to {step.name}.", learn)
-    return _with_changes(guide, place, step,
-                         [function for _, function in test.evidence.functions])
+    suspects = [function for _, function in test.diagnosis.functions]
+    return _with_changes(guide, place, step, suspects)
 
 
 def _with_changes(guide: Guide, place: Place, failed: Task | None,
@@ -145,7 +174,8 @@ def _at_failure(lab: LabResult, test: TestResult, guide: Guide, learn: str
         return Place(action="find the step that fails.",
                      reason="This test covers many steps.",
                      command=learn and f"{learn} LAB={lab.name}")
-    subject = f"your {test.culprit}" if test.culprit else test.name
+    culprit = test.diagnosis.culprit
+    subject = f"your {culprit}" if culprit else test.name
     return Place(action=f"{subject}, explained above.")
 
 

@@ -21,7 +21,7 @@ _COLUMNS = ("Status", "Points", "Test", "Mode", "Claim", "Seconds")
 def write_index(folder: pathlib.Path, grade: Grade) -> None:
     about = (f"{grade.submission}, seed {grade.seed}, {grade.seconds:.1f} s, "
              f"sandbox: {grade.sandbox}")
-    pages = {test.page for test in grade.all_tests()}
+    pages = {test.evidence.page for test in grade.all_tests()}
     replace_file(folder / "index.html",
                  index(grade.as_json(), about, pages, _checks(grade)))
 
@@ -29,9 +29,9 @@ def write_index(folder: pathlib.Path, grade: Grade) -> None:
 def _checks(grade: Grade) -> str:
     """A step's check is in no result, but may be the explained failure."""
     checks = [lab.counted.failed_check for lab in grade.labs]
-    items = "".join(f'<li><a href="{escape(check.page)}">{escape(check.name)}'
-                    f"</a>: {escape(check.title)}"
-                    for check in checks if check and check.page)
+    items = "".join(f'<li><a href="{escape(check.evidence.page)}">'
+                    f"{escape(check.name)}</a>: {escape(check.title)}"
+                    for check in checks if check and check.evidence.page)
     return ("<section><h2>Failed checks of steps (no points)</h2>"
             f"<ul>{items}</ul></section>\n" if items else "")
 

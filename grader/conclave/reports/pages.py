@@ -9,7 +9,9 @@ import pathlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ..course.results import TestResult
+from basics.atomic import replace_file
+
+from ..course.results import LabResult, TestResult
 
 if TYPE_CHECKING:
     from ..language.scene import Scene
@@ -20,13 +22,16 @@ if TYPE_CHECKING:
 class PageDirectory:
     directory: pathlib.Path
 
-    def write_timeline(self, scene: Scene, result: TestResult) -> str:
+    def with_timeline(self, scene: Scene, result: TestResult) -> TestResult:
         from . import timeline
         return timeline.write_page(self.directory, scene, result)
 
-    def update_report(self, result: TestResult) -> None:
+    def update_report(self, result: TestResult, lab: LabResult,
+                      submission: pathlib.Path | None) -> None:
         from . import timeline
-        timeline.update_report(self.directory, result)
+        data = timeline.with_report(result, lab, submission)
+        replace_file(self.directory / result.evidence.page,
+                     timeline.render(data))
 
     def write_plot(self, result: TestResult,
                    measurement: Measurement) -> pathlib.Path:

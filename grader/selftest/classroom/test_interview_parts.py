@@ -8,8 +8,9 @@ import unittest
 from class_results import Results, one_lab, one_test
 from classroom.interviews import questions, search, sheets
 from classroom.reports import standing
-from conclave.course import discover, results
+from conclave.course import discover
 from conclave.puzzles import mutants
+from made_results import made_result
 from paths import ROOT
 
 CODE = """#define A(x) if (x) { \\
@@ -99,7 +100,7 @@ class Keys(unittest.TestCase):
     def test_a_key_says_what_the_run_showed_whichever_pattern_chose_it(self):
         sync, = (one for one in changes(CODE) if one.line == 12)
         author = questions.Author({"a.c": CODE})
-        failure = results.TestResult(
+        failure = made_result(
             "a/b", "Votes once", "", "", "own", 1, 1, "", expected="a vote",
             observed="no vote", story=["1. Node 2 asks."], rule="Figure 2")
         for key in questions.read_keys():

@@ -21,8 +21,8 @@ BUGS = SOLUTION / "bugs"
 from conclave.bugs import hunt, kill_table, planted as bugs
 from conclave.common.failure import FAILED, PASSED
 from conclave.course import discover
-from conclave.course.results import TestResult
 from conclave.engine.trial import Trial
+from made_results import made_result
 
 SLOW = 6
 
@@ -102,8 +102,8 @@ class Counting(unittest.TestCase):
                                      Namespace(needs=needs, safety=name == "three"))
                   for name, needs in (("one", ()), ("two", ("one",)),
                                       ("three", ("two",)), ("four", ()))]
-        results = [TestResult(f"rpc/{name}", "", "", "", "own", 10, 1, "",
-                              status=status, broken=broken, held=held)
+        results = [made_result(f"rpc/{name}", "", "", "", "own", 10, 1, "",
+                               status=status, broken=broken, held=held)
                    for name, status, broken, held in (
                        ("one", PASSED, "", False), ("two", FAILED, "a", False),
                        ("three", PASSED, "", False), ("four", FAILED, "a", True))]
@@ -120,7 +120,7 @@ class Counting(unittest.TestCase):
             def once(trial):
                 seeds = range(trial.seed, trial.seed + trial.seeds)
                 tried.append((trial.seed, trial.seeds))
-                return TestResult(
+                return made_result(
                     "rpc/a", "", "", "", "own", 1, replay="",
                     seed=broken if broken in seeds else trial.seed,
                     status=FAILED if broken in seeds else PASSED)

@@ -7,6 +7,7 @@ import unittest
 from conclave import Failure, test as scenario
 from conclave.course import discover, safety, tasks
 from conclave.engine import trial, verdict
+from made_results import changed
 from paths import ROOT
 
 
@@ -56,7 +57,8 @@ class Scoring(unittest.TestCase):
         declared = self.judged(declares.conclave_test)
         plain = self.judged(
             dataclasses.replace(declares.conclave_test, explains=()))
-        self.assertEqual(declared.but(rules=()).as_json(), plain.as_json())
+        self.assertEqual(changed(declared, rules=()).as_json(),
+                         plain.as_json())
         self.assertTrue(declared.held)
         self.assertTrue(plain.evidence.is_off_topic)
         self.assertFalse(declared.evidence.is_off_topic)

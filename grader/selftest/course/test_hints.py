@@ -10,9 +10,10 @@ from unittest import mock
 from conclave import Failure, test
 from conclave.common.failure import CRASHED, GraderError
 from conclave.course import discover, tasks
-from conclave.course.results import LabResult, Run, TestResult
+from conclave.course.results import LabResult, Run
 from conclave.language.cluster import Cluster
 from conclave.explain import telling
+from made_results import made_result
 from paths import ROOT
 
 README = """# Lab 0
@@ -39,8 +40,8 @@ SOURCE = "static bool grant(int node)\n{\n}\n\nint count(void)\n{\n}\n"
 
 
 def result(name, status, observed="a wrong reply", waited=False):
-    return TestResult(f"fake/{name}", "", "A", "peer", "own", 1, 1, "",
-                      status=status, observed=observed, waited=waited)
+    return made_result(f"fake/{name}", "", "A", "peer", "own", 1, 1, "",
+                       status=status, observed=observed, waited=waited)
 
 
 class Tasks(unittest.TestCase):

@@ -12,8 +12,9 @@ from adapters import (autolab, classroom50, common, github, gradescope,
 from classroom.results import for_student
 from conclave.common.failure import Failure
 from conclave.course import causes, results, scoring
-from conclave.course.verdicts import Check
+from conclave.course.verdicts import Check, Verdict
 from conclave.reports import index_page
+from made_results import made_result
 
 CASES = 80
 STACKS = scoring.OWN, scoring.ON_REFERENCE
@@ -35,7 +36,7 @@ def random_result(rng, lab, number, points, stack, is_hidden):
          "was_run": False},
         {"status": "failed", "expected": own, "earned": points - 1},
         {"status": other, "expected": "it runs"}])
-    return results.TestResult(
+    return made_result(
         f"{lab}/t{number}", "A claim", "A", "peer", stack, points, 1, "",
         hidden=is_hidden, observed="seen", **verdict)
 
@@ -95,7 +96,7 @@ class Causes(unittest.TestCase):
                                gradescope.results(view)["output"]):
                     self.assertEqual(stated(report), points)
 
-    def test_the_stated_cause_is_the_violated_rule_or_else_the_check(self):
+    def test_the_stated_cause_is_the_leading_failure(self):
         for _, grade in random_grades():
             view = shown.look(grade, shown.STAFF)
             tests = {test["name"]: test for test in common.tests_of(view)}
@@ -104,7 +105,7 @@ class Causes(unittest.TestCase):
                     if test["status"] == "failed" and \
                             not (test["needs"] or test["symptom_of"]):
                         self.assertEqual(dict(cause.details)["expected"],
-                                         test["expected"])
+                                         causes.leading(test)["expected"])
 
     def test_a_helper_does_not_merge_different_expectations(self):
         def says(command, wanted):
@@ -112,7 +113,7 @@ class Causes(unittest.TestCase):
 
         reads = [says(f"GET {key}", 1) for key in "xy"]
         append = says("APPEND x", 2)
-        tests = [results.TestResult(
+        tests = [made_result(
             f"a/t{number}", "", "A", "peer", "own", 1, 1, "", status="failed",
             expected=failure.expected, checked_at=failure.checked_at)
             for number, failure in enumerate([*reads, append])]
@@ -122,19 +123,24 @@ class Causes(unittest.TestCase):
              for cause in causes.of({"labs": [lab.as_json()]})],
             [("GET x returns 1", 2), ("APPEND x returns 2", 1)])
 
-    def test_a_common_violation_does_not_hide_a_failed_safety_test(self):
-        common_rule = {"status": "failed", "broken": "term-taken"}
+    def test_a_test_counts_under_its_leading_failure(self):
         own = Check("failed", "", "entry 2 is not applied", "it is")
-        tests = [results.TestResult(f"a/{name}", "", "A", "peer", "own", 1, 1,
-                                    "", **common_rule, **more)
-                 for name, more in (("held", {"held": True}),
-                                    ("terms", {"check": own}),
-                                    ("safe", {"check": own, "safety": True}))]
-        for chosen, examples in (tests, ["a/terms", "a/safe"]), (
-                tests[1:], ["a/terms"]):
-            lab = results.LabResult("a", "A", {}, [results.Run("own", chosen)])
-            found = causes.of({"labs": [lab.as_json()]})
-            self.assertEqual([cause.example for cause in found], examples)
+        later = Verdict("failed", "", own.expected, own.observed)
+        tests = [made_result(f"a/{name}", "", "A", "peer", "own", 1, 1, "",
+                             status="failed", broken="durable", **more)
+                 for name, more in (
+                     ("first", {}),
+                     ("unsafe", {"check": own, "violated": "durable"}),
+                     ("later", {"check": own, "headline": later}))]
+        lab = results.LabResult("a", "A", {}, [results.Run("own", tests)])
+        stored = lab.as_json()
+        for _ in "this kit", "kit 1.23":
+            self.assertEqual(
+                [[name for name, _ in cause.tests]
+                 for cause in causes.of({"labs": [stored]})],
+                [["a/first", "a/unsafe"], ["a/later"]])
+            for test in stored["tests"]:
+                test.pop("leading", None)
 
     def test_no_cause_quotes_a_node_that_ran_on_the_reference(self):
         for _, grade in random_grades():

@@ -15,8 +15,9 @@ from conclave.command import completion, names, options
 from conclave.command.last_failures import LastFailures
 from conclave.command.options import UsageError
 from conclave.course import discover
-from conclave.course.results import (Grade, LabResult, Run, TestResult,
+from conclave.course.results import (Grade, LabResult, Run,
                                      merge_repeat)
+from made_results import made_result
 from paths import ROOT
 
 COURSES = discover.load_all(ROOT / "labs")
@@ -34,8 +35,8 @@ def chosen(*args):
 
 
 def result(name=VOTE, status="failed", seed=1, **more):
-    return TestResult(name, "", "A", "peer", "own", 1, seed, "",
-                      **{"world": "sim", "status": status, **more})
+    return made_result(name, "", "A", "peer", "own", 1, seed, "",
+                       **{"world": "sim", "status": status, **more})
 
 
 class Names(unittest.TestCase):

@@ -10,12 +10,13 @@ from unittest import mock
 
 from after_grade import learn_outcome, show
 from conclave.course import discover
-from conclave.course.results import (ON_REFERENCE, OWN, Grade, LabResult, Run,
-                                     TestResult)
+from conclave.course.results import ON_REFERENCE, OWN, Grade, LabResult, Run
+from conclave.course.verdicts import WrongVote
 from conclave.explain import culprit, extra_runs
 from conclave.engine.trial import Trial
 from conclave.explain import telling
 from conclave.reports.report import Report
+from made_results import changed, made_result
 from paths import ROOT
 
 EARLIER, CURRENT = ["1-rpc", "2-election", "3-replication"], "4-persistence"
@@ -48,8 +49,8 @@ class Nodes:
 
 
 def result(status, stack=OWN, points=1, **more):
-    return TestResult("replication/agreement", "Nodes agree", "C", "scenario",
-                      stack, points, 1, "", "sim", status=status, **more)
+    return made_result("replication/agreement", "Nodes agree", "C", "scenario",
+                       stack, points, 1, "", "sim", status=status, **more)
 
 
 class Search(unittest.TestCase):
@@ -118,12 +119,13 @@ def one_line(lines):
     return " ".join(" ".join(lines).split())
 
 
-class WrongVote(unittest.TestCase):
+class WrongVotes(unittest.TestCase):
     def blamed(self, own=EARLIER, solutions=(), differs=True, found="",
                guests=(), world="sim", scripts="a directory", **more):
         """The culprit and the hint. `found` is the experiment's result."""
-        test = result("failed", **{"wrong_voter": 1, "hint": "Hint", **more})
-        test = test.but(world=world)
+        test = result("failed", **{"wrong_vote": WrongVote(1),
+                                   "hint": "Hint", **more})
+        test = changed(test, world=world)
         lab = LabResult("replication", "", {}, [Run(OWN, [test])],
                         folder=own[-1])
         recipe = mock.Mock(copies=list(map(pathlib.Path, own)))
@@ -136,7 +138,7 @@ class WrongVote(unittest.TestCase):
                                  _search=lambda *_: found):
             test, = culprit.add(Grade([lab], 1, ""), builder, [trial],
                                 lambda _: None).tests()
-        return test.culprit, test.hint
+        return test.diagnosis.culprit, test.hint
 
     def test_the_experiment_decides_if_lab_2_has_a_solution(self):
         self.assertEqual(self.blamed(solutions=EARLIER), ("", "Hint"))
@@ -145,15 +147,16 @@ class WrongVote(unittest.TestCase):
         self.assertEqual(self.blamed(solutions=["1-rpc"], found="1-rpc"),
                          ("1-rpc", "Hint"))
         self.assertEqual(self.blamed(solutions=EARLIER, found="2-election",
-                                     wrong_voter=None), ("2-election", "Hint"))
+                                     wrong_vote=None), ("2-election", "Hint"))
 
     def test_otherwise_the_vote_points_to_the_students_own_lab_2(self):
-        for more in ({}, {"solutions": ["1-rpc"]}, {"voter_restarted": True},
+        restarted = {"wrong_vote": WrongVote(1, has_restarted=True)}
+        for more in ({}, {"solutions": ["1-rpc"]}, restarted,
                      {"own": [*EARLIER, CURRENT]}):
             self.assertEqual(self.blamed(**more), ("2-election", ""))
-        for more in ({"wrong_voter": None}, {"guests": ["a node"]},
+        for more in ({"wrong_vote": None}, {"guests": ["a node"]},
                      {"own": EARLIER[:2]}, {"own": EARLIER[::2]},
-                     {"own": [*EARLIER, CURRENT], "voter_restarted": True}):
+                     {"own": [*EARLIER, CURRENT], **restarted}):
             self.assertEqual(self.blamed(**more), (None, "Hint"))
 
     def test_the_vote_counts_in_a_run_that_cannot_be_repeated(self):
@@ -164,7 +167,8 @@ class WrongVote(unittest.TestCase):
 
     def test_the_vote_is_no_reason_to_blame_another_lab(self):
         output = io.StringIO()
-        show(Report(output), two_runs(culprit="1-rpc", wrong_voter=1))
+        show(Report(output), two_runs(culprit="1-rpc",
+                                      wrong_vote=WrongVote(1)))
         self.assertIn("your 1-rpc: the failure disappears", output.getvalue())
 
 

@@ -10,13 +10,13 @@ from xml.etree import ElementTree
 
 from conclave.common import c_source
 from conclave.common.defects import Defect
-from conclave.course.results import TestResult as Result
 from conclave.diagnosis import compiler, explain, memory, valgrind
 from conclave.diagnosis.bug import Bug
 from conclave.diagnosis.sources import Sources
 from conclave.submissions.build import Recipe
 from conclave.submissions.memcheck import MemcheckBuild
 from conclave.worlds import sim_end, sim_script
+from made_results import changed, made_result
 from paths import ROOT
 
 SOURCES = Sources({"1-rpc": (pathlib.Path("mine/1-rpc"), {
@@ -63,13 +63,13 @@ void make(int n)
 """})})
 
 
-def failure(observed: str, *lines: int, defect=Defect.NONE) -> Result:
+def failure(observed: str, *lines: int, defect=Defect.NONE):
     """An explained failure whose backtrace has these lines of OWN_CODE."""
     frames = [f"    at labs/1-rpc/rpc.c:{line} (make)" for line in lines]
-    test = Result("rpc/a", "", "A", "peer", "own", 1, 1, "", status="crashed",
-                  observed=f"{observed} ({frames[0].strip()})",
-                  logs={"1": frames[-16:]})
-    return explain.explained(test.but(defect=defect), OWN_CODE)
+    test = made_result(
+        "rpc/a", "", "A", "peer", "own", 1, 1, "", status="crashed",
+        observed=f"{observed} ({frames[0].strip()})", logs={"1": frames[-16:]})
+    return explain.explained(changed(test, defect=defect), OWN_CODE)
 
 
 class Places(unittest.TestCase):
@@ -215,13 +215,13 @@ class Reports(unittest.TestCase):
     def test_recursion_shows_the_call_wherever_the_stack_ends(self) -> None:
         test = failure("any words", 4, *[6, 8] * 10,
                        defect=Defect.STACK_OVERFLOW)
-        self.assertEqual(test.location, "mine/1-rpc/rpc.c:8")
-        self.assertEqual(test.diagnosis[0], "stack overflow (recursion)")
+        self.assertEqual(test.diagnosis.location, "mine/1-rpc/rpc.c:8")
+        self.assertEqual(test.diagnosis.lines[0], "stack overflow (recursion)")
 
     def test_the_quoted_code_selects_a_better_hint(self) -> None:
         for line, hint in (12, "format"), (9, "return NULL"):
             test = failure("any words", line, defect=Defect.NULL_POINTER)
-            self.assertIn(hint, test.evidence.line_hint or test.hint)
+            self.assertIn(hint, test.diagnosis.line_hint or test.hint)
             self.assertEqual(test.hint, Defect.NULL_POINTER.hint)  # the JSON's
         freed = "heap-use-after-free / at 1-rpc/rpc.c:9 / freed at "
         for finding, hint in (
@@ -231,7 +231,7 @@ class Reports(unittest.TestCase):
                 (freed + "1-rpc/rpc.c:9", "still points")):
             test = explain.blamed(failure("crashed", 9),
                                   Bug.parse(finding, OWN_CODE))
-            self.assertIn(hint, test.evidence.line_hint or test.hint)
+            self.assertIn(hint, test.diagnosis.line_hint or test.hint)
 
     def test_warnings_fit_and_show_both_kinds(self):
         bugs = [Bug.parse(AFTER_FREE.replace(":7 ", f":{n} "), SOURCES)

@@ -12,12 +12,13 @@ from adapters import common, shown, text
 from after_grade import learn_outcome, show
 from conclave.common.clues import Suspect
 from conclave.course import tasks
-from conclave.course.results import (ON_REFERENCE, OWN, Grade, LabResult, Run,
-                                     TestResult)
+from conclave.course.results import ON_REFERENCE, OWN, Grade, LabResult, Run
+from conclave.course.verdicts import WrongVote
 from conclave.explain import telling
 from conclave.locate import failure_lead, locating
 from conclave.locate.workspace import Workspace
 from conclave.reports.report import Report
+from made_results import made_result
 from paths import ROOT
 
 LAB = ROOT / "labs/2-election"
@@ -29,8 +30,8 @@ SUSPECT = {"suspects": [Suspect("labs/2-election/election.c", 9,
 
 
 def result(name, status="failed", part="B", stack=OWN, **more):
-    return TestResult(f"election/{name}", "A claim", part, "scenario", stack,
-                      1, 1, "", "sim", status=status, **more)
+    return made_result(f"election/{name}", "A claim", part, "scenario", stack,
+                       1, 1, "", "sim", status=status, **more)
 
 
 def lab_of(*tests, stubs=(), folder=LAB.name):
@@ -157,7 +158,7 @@ class LastLines(unittest.TestCase):
         for more, step, subject in (
                 ({"broken": "vote-quorum"}, "count-votes",
                  "the violated rule"),
-                ({"broken": "leader-completeness", "wrong_voter": 0},
+                ({"broken": "leader-completeness", "wrong_vote": WrongVote(0)},
                  "grant-votes", "voting")):
             lab = lab_of(result("x", culprit=LAB.name, **more),
                          folder="3-replication")

@@ -50,13 +50,14 @@ class Seeds(WithMemory):
         self.ran = []
 
         def run_once(run):
-            result = blank(run).but(status=PASSED)
+            result = blank(run).with_verdict(status=PASSED)
             for seed in range(run.seed, run.seed + run.seeds):
                 self.ran.append(seed)
                 if seed in failing:
-                    result = result.but(seed=seed, status=status)
+                    result = result.with_execution(seed=seed)
+                    result = result.with_verdict(status=status)
                     break
-            return result.but(seeds=self.ran[-1] - run.seed + 1)
+            return result.with_execution(seeds=self.ran[-1] - run.seed + 1)
 
         return recheck.run(trial, run_once)
 

@@ -14,12 +14,13 @@ from conclave.common.clues import FrameLine
 from conclave import cli
 from conclave.common.failure import GraderError
 from conclave.course import discover, results
-from conclave.course.results import (Grade, LabResult, Run, TestResult)
+from conclave.course.results import Grade, LabResult, Run
 from conclave.engine.verdict import exit_status
 from conclave.reports import junit
 from conclave.reports.report import Report
 from conclave.submissions.make_output import NotBuilt, blame
 from conclave.submissions.submission import (BadSubmission, Submission)
+from made_results import made_result
 
 GOOD = '''
 """A lab."""
@@ -91,11 +92,11 @@ class Discovery(Folder):
 
 
 def result(name, points, status="passed", part="A", **more):
-    return TestResult(name=f"fake/{name}", title=f"{name} holds", part=part,
-                      kind="scenario", stack=more.pop("stack", "own"),
-                      max_score=points, seed=1,
-                      replay=f"grader/grade --replay fake/{name}:1",
-                      status=status, seconds=1.5, **more)
+    return made_result(name=f"fake/{name}", title=f"{name} holds", part=part,
+                       kind="scenario", stack=more.pop("stack", "own"),
+                       max_score=points, seed=1,
+                       replay=f"grader/grade --replay fake/{name}:1",
+                       status=status, seconds=1.5, **more)
 
 
 def grade(*tests, **more):

@@ -176,8 +176,8 @@ class Verdicts(Harness):
         self.assertEqual((found.expected, found.observed, found.rule,
                           found.hint), ("yes", "no", "the book, page 7",
                                         "Look up."))
-        self.assertIn("something is done", "\n".join(found.story))
-        self.assertIn("by a fake", "\n".join(found.logs["1"]))
+        self.assertIn("something is done", "\n".join(found.evidence.story))
+        self.assertIn("by a fake", "\n".join(found.evidence.logs["1"]))
         self.assertEqual(results["needs_fails"].observed,
                          "not run: it needs fake/fails, which failed")
         self.assertIn("NameError", results["raises"].hint)

@@ -18,6 +18,7 @@ from conclave.common.failure import own_stages
 from conclave.course import causes, results, scoring
 from conclave.engine import workers
 from conclave.reports import summary
+from made_results import made_result
 
 SLOW = 3
 CASES = 200
@@ -26,7 +27,7 @@ OWN, REFERENCE = scoring.OWN, scoring.ON_REFERENCE
 
 
 def result(name, points, verdict="passed", stack=OWN, **more):
-    return results.TestResult(
+    return made_result(
         f"lab/{name}", "A claim", "A", "peer", stack, points, 1, "",
         status="failed" if verdict == "held" else verdict,
         held=verdict == "held", **more)
@@ -159,8 +160,8 @@ class Properties(unittest.TestCase):
             for at, one in enumerate(tests):
                 for verdict in VERDICTS[
                         1 + one.held:] if one.passed or one.held else ():
-                    worse = dataclasses.replace(one, status="failed",
-                                                held=verdict == "held")
+                    worse = one.with_verdict(status="failed",
+                                             held=verdict == "held")
                     self.assertLessEqual(
                         lab_of([*tests[:at], worse, *tests[at + 1:]]).score,
                         before, (tests, at, verdict))
@@ -198,7 +199,7 @@ class Properties(unittest.TestCase):
         for rng, tests in random_labs():
             broken = rng.choice(tests)
             first = grade_of([
-                dataclasses.replace(one, status="grader_error", held=False)
+                one.with_verdict(status="grader_error", held=False)
                 if one is broken else one for one in tests])
             after = retries.settle(first, lambda labs, names: grade_of(
                 [one for one in tests if one.name in names]))

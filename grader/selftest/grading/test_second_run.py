@@ -22,6 +22,7 @@ from conclave.course.results import LabResult, Run
 from conclave.engine import second_run, workers
 from conclave.engine.runner import Runner, Timings
 from conclave.engine.trial import blank
+from made_results import changed
 from paths import ROOT
 from test_stopping import trial
 
@@ -35,7 +36,7 @@ def grade(failing, skippable):
     def act(what):
         result = blank(what)
         fails = (what.name, what.stack) in failing
-        result = result.but(status="failed" if fails else "passed")
+        result = changed(result, status="failed" if fails else "passed")
         return result
 
     trials = [dataclasses.replace(trial(name), name=f"{lab}/{name}",

@@ -7,11 +7,11 @@ import unittest
 from c_bugs import Planted
 from conclave import Failure, test as scenario
 from conclave.common.failure import shows_harm
-from conclave.course.results import TestResult
 from conclave.demo import lab as demos
 from conclave.engine import verdict
 from conclave.puzzles import catalog
 from conclave.reports import timeline
+from made_results import made_result
 from paths import ROOT
 from transcripts import chosen_failure
 
@@ -24,7 +24,7 @@ async def made(c):
 
 
 def judged(name, failure):
-    result = TestResult(name, "", "A", "peer", "own", 1, 1, "")
+    result = made_result(name, "", "A", "peer", "own", 1, 1, "")
     return verdict.judged(made.conclave_test, result, failure)
 
 

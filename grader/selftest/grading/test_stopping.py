@@ -18,6 +18,7 @@ from conclave.engine import workers
 from conclave.engine.runner import Runner, Timings
 from conclave.engine.stopping import StopRule
 from conclave.engine.trial import Trial, blank
+from made_results import changed
 
 
 @test("A claim", points=1, nodes=1)
@@ -40,12 +41,12 @@ def act(what):
     name = what.spec.name
     if name.endswith("_if_own") and what.stack != "own":
         name = "passes"
-    result = result.but(own=what.spec.name == "counts_twice")
+    result = changed(result, own=what.spec.name == "counts_twice")
     if name.startswith("hangs"):
         time.sleep(600)
     fails = name.startswith(("fails", "loops"))
-    result = result.but(status="failed" if fails else "passed",
-                        looped=name.startswith("loops"))
+    result = changed(result, status="failed" if fails else "passed",
+                     looped=name.startswith("loops"))
     return result
 
 

@@ -18,7 +18,7 @@ import unittest
 import access
 from browser import Browser
 from conclave import Failure, Table, test
-from conclave.course.results import (Grade, LabResult, Run, TestResult)
+from conclave.course.results import (Grade, LabResult, Run)
 from conclave.course.verdicts import Check
 from conclave.engine import trial
 from conclave.engine.trial import Trial
@@ -26,6 +26,7 @@ from conclave.observed.frames import Frame, Method, encode_reply, encode_request
 from conclave.reports import index_page, lanes, timeline
 from scenes import NASTY, make_scene
 from conclave.reports.pages import PageDirectory
+from made_results import made_result
 from paths import SUPPORT
 
 SLOW = 6
@@ -38,7 +39,7 @@ def result(**more):
         replay="grader/grade --replay election/one_vote_a_term:1",
         status="failed", rule="one vote in a term", expected="one vote",
         observed=f"two votes {NASTY}", hint="Look again.", broken="vote-once")
-    return TestResult(**{**values, **more})
+    return made_result(**{**values, **more})
 
 
 def embedded(page):
@@ -244,7 +245,7 @@ class Trials(unittest.TestCase):
 
         ended = asyncio.run(trial.run_real(self.trial_of(notices_late)))
         with Browser() as browser:
-            browser.open((self.folder / ended.page).as_uri())
+            browser.open((self.folder / ended.evidence.page).as_uri())
             table, time_us = browser.run(
                 "[document.querySelector('#why .state dd').textContent, "
                 "timeline.wrongEvent.time]")
@@ -261,9 +262,9 @@ class Trials(unittest.TestCase):
 
     def test_a_failed_trial_has_a_page(self):
         ended = asyncio.run(trial.run_real(self.trial_of(fails_in_the_end)))
-        self.assertEqual((ended.status, ended.page),
+        self.assertEqual((ended.status, ended.evidence.page),
                          ("failed", "fake-fails.html"))
-        data = embedded((self.folder / ended.page).read_text("utf-8"))
+        data = embedded((self.folder / ended.evidence.page).read_text("utf-8"))
         (echo,) = [row for row in data["operations"] if row[3] == "ECHO hi"]
         self.assertEqual((echo[0], echo[4]), (2, "'hi'"))
         self.assertLessEqual(echo[1], echo[2])
@@ -272,7 +273,7 @@ class Trials(unittest.TestCase):
                          [(1, "is killed by SIGKILL")])
         self.assertLessEqual(ends[0][0], data["wrong"]["time"])
         self.assertEqual(data["wrong"]["text"], "no")
-        self.assertIn([ended.story[-1].split(". ")[1]],
+        self.assertIn([ended.evidence.story[-1].split(". ")[1]],
                       [row[1:] for row in data["steps"]])
 
 
@@ -289,7 +290,7 @@ class Index(unittest.TestCase):
         good = result(name="election/b", status="passed")
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
-            bad = bad.but(page=timeline.write_page(folder, make_scene(50), bad))
+            bad = timeline.write_page(folder, make_scene(50), bad)
             grade = Grade([LabResult("election", "Lab <2>", {}, [
                 Run("own", [bad, good])])], 1, "labs")
             index_page.write_index(folder, grade)

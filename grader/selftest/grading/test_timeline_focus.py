@@ -5,8 +5,8 @@ import tempfile
 import unittest
 
 from browser import Browser
-from conclave.course.results import TestResult
 from conclave.reports import timeline
+from made_results import made_result
 from scenes import make_scene
 
 SLOW = 2
@@ -20,8 +20,8 @@ var { frames: all, view, xOf, boxes, wrongEvent } = timeline;
 
 class Focus(unittest.TestCase):
     def test_a_long_silence_does_not_squeeze_the_messages(self):
-        result = TestResult("a/b", "", "A", "peer", "own", 1, 1, "",
-                            status="failed", observed="no progress")
+        result = made_result("a/b", "", "A", "peer", "own", 1, 1, "",
+                             status="failed", observed="no progress")
         with tempfile.TemporaryDirectory(prefix="cv-page-") as folder, \
                 Browser() as browser:
             for frames, silence_s in (40, 0), (40, 600), (2000, 600):

@@ -21,6 +21,7 @@ from conclave.learn.interactive import Interactive
 from conclave.reports import short_report
 from conclave.locate.workspace import Workspace
 from conclave.submissions.calls import ForbiddenCall
+from made_results import changed, made_result
 from task_cuts import reference_tasks
 from test_learn_screens import ELECTION, WithLabs, ids, settle
 
@@ -41,7 +42,7 @@ def random_failure(rng):
              for name in LISTS}
     lists["short_messages"] = list(map(Exchanged, lists.pop("messages")))
     waits = [line(f"wait{at}") for at in range(rng.randint(0, 4))]
-    return results.TestResult(
+    return made_result(
         "election/adopts_term", "A title", "A", "peer", "own", 1, 1, "replay",
         status=FAILED, expected=line("expected", 15),
         observed=line("actual", 15), listed_frames=[FrameLine(line("frame"))],
@@ -84,14 +85,14 @@ class Fitting(unittest.TestCase):
             steps = [name for name in shown(lines)
                      if name.startswith("story")]
             self.assertEqual(steps, [
-                f"story{at}" for at in range(len(test.story) - len(steps),
-                                             len(test.story))])
+                f"story{at}" for at in range(len(test.evidence.story))
+            ][len(test.evidence.story) - len(steps):])
             # No step takes more than ten rows.
             if height - len(lines) >= 10:
-                self.assertEqual(len(steps), len(test.story))
+                self.assertEqual(len(steps), len(test.evidence.story))
 
     def test_the_students_facts_precede_older_events_and_outlast_them(self):
-        test = results.TestResult(
+        test = made_result(
             "a/b", "", "A", "peer", "own", 1, 1, "", status=FAILED,
             story=[f"{at}. step" for at in range(1, 30)], own_log=["mine"],
             fault_steps=["2. step"], state=["table"], waits=["f waits"],
@@ -108,7 +109,7 @@ class Fitting(unittest.TestCase):
             "            29. step"])
 
     def test_a_cited_message_outlasts_a_newer_one(self):
-        test = results.TestResult(
+        test = made_result(
             "a/b", "", "A", "peer", "own", 1, 1, "", observed="a", cited=(2,),
             short_messages=[Exchanged("old [frames 1, 2]", [1, 2]),
                             Exchanged("new [frame 3]", [3])])
@@ -198,7 +199,7 @@ class Warnings(WithScreen):
         grade = dataclasses.replace(grade_of(test), notes=notes)
         self.assertEqual(outcome_of(grade).warnings,
                          ["first", "second", "third"])
-        grade = grade.with_result(test, test.but(called="usleep"))
+        grade = grade.with_result(test, changed(test, called="usleep"))
         self.assertEqual(outcome_of(grade).warnings, ["second", "third"])
 
     def test_only_a_grade_repeats_a_forbidden_call_as_a_warning(self):

@@ -7,11 +7,12 @@ from unittest import mock
 
 from conclave import learn_worker
 from conclave.course import discover, tasks
-from conclave.course.results import LabResult, Run, TestResult, award
+from conclave.course.results import LabResult, Run, award
 from conclave.explain import extra_runs
 from conclave.learn import notices
 from conclave.learn.check import Outcome
 from conclave.explain import telling
+from made_results import made_result
 from generated_courses import plan_of
 from paths import ROOT
 from test_own_path import Student
@@ -29,7 +30,7 @@ REFUSALS = {"elections_are_freed": ASIDE, "wins_once": QUORUM}
 
 def result_of(name, failures):
     spec = SPECS[name]
-    return TestResult(
+    return made_result(
         f"election/{name}", spec.title, spec.part, spec.kind, "own",
         spec.points, 1, "", "sim", rules=spec.about + spec.explains,
         status="failed" if name in failures else "passed",

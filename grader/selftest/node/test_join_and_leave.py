@@ -109,9 +109,9 @@ class JoinAndLeave(unittest.TestCase):
             spec=fails_after_changes.conclave_test, name="sharding/made",
             stack=results.OWN, binary=code, proxy=sim, seed=1, replay="none",
             raft=True, sanitized=False, trace=False, world="sim"))
-        self.assertEqual(result.history[0], "of the maps:")
+        self.assertEqual(result.evidence.history[0], "of the maps:")
         events = [line.partition(" s  ")[2].partition(" (sent")[0]
-                  for line in result.history[1:]]
+                  for line in result.evidence.history[1:]]
         self.assertEqual(events, [
             "node 4 writes map 2: 10 moves, to 6+5+5 shards in groups 1-3 "
             "-> done",

@@ -18,6 +18,7 @@ from conclave.engine import verdict
 from conclave.processes import (sandbox, sandbox_probe,
                                 sandbox_why)
 from conclave.submissions import build
+from made_results import made_result
 from paths import ROOT
 
 SLOW = 3
@@ -173,8 +174,8 @@ class Errors(unittest.TestCase):
             "3 |  puts(\"No space left on device\")", 1))
 
     def test_what_lacked_is_no_students_mistake(self):
-        result = results.TestResult("rpc/echo", "", "A", "", results.OWN, 1, 1,
-                                    "")
+        result = made_result("rpc/echo", "", "A", "", results.OWN, 1, 1,
+                             "")
         error = failure.GraderError("the simulator ended")
         error.__cause__ = surroundings.refused("", 80 + errno.ENOMEM)
         result = verdict.judged(mock.Mock(), result, error)

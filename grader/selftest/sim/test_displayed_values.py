@@ -16,10 +16,10 @@ from typing import NamedTuple
 import generated_c
 import recorded
 from browser import Browser
-from conclave.course.results import TestResult
 from conclave.reports import timeline
 from conclave.stepping import recording, window
 from conclave.stepping.encoder import Encoder
+from made_results import made_result
 from scenes import make_scene
 
 SLOW = 13
@@ -103,7 +103,7 @@ def write_page(functions, tools):
     page = folder / "page.html"
     page.write_text(timeline.render({
         **timeline.data(make_scene(1),
-                        TestResult("a/b", "", "A", "", "own", 1, 1, "")),
+                        made_result("a/b", "", "A", "", "own", 1, 1, "")),
         "debugger": {**data, "open": min(own),
                      "openings": [["event", min(own), 0]],
                      "replies": [], "other_labs": []}}), encoding="utf-8")

@@ -31,6 +31,7 @@ from conclave.engine import workers
 from conclave.engine.build import Build
 from conclave.engine.trial import Trial, blank
 from conclave.reports.report import Report
+from made_results import changed
 from paths import ROOT
 from step_mutants import with_diff
 from task_cuts import Tasks, reference_tasks
@@ -74,7 +75,7 @@ def withholding(trials: Sequence[Trial], first: Sequence[str], percent: int
                 ) -> TestResult | None:
     """Runs tests until the share is withheld, and returns the deciding result.
     The tests in `first` run first, and then the safety tests."""
-    results = {trial.name: blank(trial).but(status=PASSED, was_run=False)
+    results = {trial.name: changed(blank(trial), status=PASSED, was_run=False)
                for trial in trials}
     by_name = {trial.spec.name: trial for trial in trials}
 
