@@ -77,7 +77,7 @@ def blamed(test: TestResult, bug: Bug) -> TestResult:
     title = textwrap.wrap(bug.title, WIDTH)
     return _located(test, bug).with_diagnosis(
         lines=title + bug.lines(MAX_DIAGNOSIS_ROWS - len(title)),
-        label="cause", hint=bug.hint or test.hint,
+        label="cause", event=bug.event, hint=bug.hint or test.hint,
         line_hint=bug.line_hint)
 
 

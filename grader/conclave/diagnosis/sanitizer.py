@@ -20,7 +20,7 @@ _OPTIONS = {
                     "quarantine_size_mb=16:allocator_may_return_null=1:"
                     "verify_asan_link_order=0",
     "UBSAN_OPTIONS": "symbolize=0"}
-_FINDING = re.compile(r"^finding (\d+) (.*)$", re.MULTILINE)
+_FINDING = re.compile(r"^finding (\d+)@(\d+):(\d+) (.*)$", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -40,9 +40,12 @@ class Sanitizer:
 def bugs_in(output: Output, rerun: Rerun, sources: Sources) -> list[Bug]:
     """The memory bugs in the output that lead to a line of the student's."""
     bugs = []
-    for seed, text in _FINDING.findall(output.text):
+    for seed, time_us, node, text in _FINDING.findall(output.text):
         bug = Bug.parse(text, sources, NodeEnd.CRASHED.defect(text))
         bug.test = rerun.test_of(seed)
+        # The page of a randomized test has other faults: the shrunk ones.
+        if rerun.scripted:
+            bug.event = int(time_us), int(node)
         # Instrumented code is slower, so it may seem to loop endlessly.
         if bug.kind and not bug.defect.is_runaway and bug.place is not None:
             bugs.append(bug)

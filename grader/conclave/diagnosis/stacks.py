@@ -62,13 +62,20 @@ def _directory(place: Place) -> str:
 
 
 def loop_heads(stack: Sequence[Place], sources: Sources) -> list[Place]:
-    """The loops that were running: the outermost one of each function."""
-    loops = []
+    """The loops that were running: the outermost one of each function. A loop
+    of an earlier lab that only called the looping code is left out."""
+    loops: list[Place] = []
     for place in stack:
         loop = _loop_around(place, sources)
-        if loop:
+        if loop and all(_lab_number(loop) >= _lab_number(inner)
+                        for inner in loops):
             loops.append(loop)
     return loops[:MAX_LOOPS]
+
+
+def _lab_number(place: Place) -> int:
+    number = _directory(place).rpartition("/")[2].partition("-")[0]
+    return int(number) if number.isdigit() else 0
 
 
 def loops(stack: Sequence[Place], sources: Sources) -> list[str]:

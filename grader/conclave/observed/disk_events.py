@@ -51,6 +51,7 @@ class Sync:
     has_failed: bool = False
     losses: list[Loss] = field(default_factory=list)
     is_full: bool = False           # why it failed
+    ended_line: int = field(default=0, compare=False)  # see event_lines
 
 
 @dataclass(frozen=True)
@@ -115,12 +116,15 @@ class DiskHistory:
         self._without_data: dict[int, deque[Change | Replacement]] = \
             defaultdict(deque)  # by node
         self.refused: list[tuple[str, Error]] = []  # with their outcomes
-        for line in lines:
+        self.event_lines: list[int] = []  # the index of each event's line
+        for index, line in enumerate(lines):
             time, node, what, *words = line.split()
-            self._add(int(time), int(node), what, words)
+            self._add(int(time), int(node), what, words, index)
+            if len(self.event_lines) < len(self.events):
+                self.event_lines.append(index)
 
     def _add(self, time_us: int, node: int, what: str,
-             words: list[str]) -> None:
+             words: list[str], line: int) -> None:
         if what == "change":
             number, file, kind, name, to, offset, size, *marker = words
             change = Change(time_us, node, int(number), int(file), kind, name,
@@ -138,6 +142,7 @@ class DiskHistory:
         elif what == "synced":
             sync = self._syncs.pop((node, words[0]))
             sync.ended_us, sync.has_failed = time_us, words[1] != "ok"
+            sync.ended_line = line
             sync.is_full = words[1] == "full"
             self._losses = sync.losses
             self._effects.append(sync)

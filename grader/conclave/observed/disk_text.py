@@ -8,7 +8,7 @@ the summary of faults on the last screen.
 from __future__ import annotations
 
 import textwrap
-from typing import Callable, Iterable, Sequence
+from typing import Any, Callable, Iterable, Sequence
 
 from .disk_events import (DIRECTORY, Change, Crash, DiskHistory, Error, Event,
                           Loss, Sync)
@@ -57,28 +57,39 @@ def _target(event: Sync | Error) -> str:
 
 def timed_lines(history: DiskHistory) -> list[tuple[int, int, str]]:
     """(time_us, node, text) for every event, and for the end of every sync."""
+    return [(time_us, node, text)
+            for time_us, _, node, text in ordered_lines(history)]
+
+
+def ordered_lines(history: DiskHistory) -> list[tuple[int, int, int, str]]:
+    """The same, with the index of each one's line after its time."""
     lines = []
-    for event in history.events:
+    for event, line in zip(history.events, history.event_lines):
         if isinstance(event, Sync) and event.ended_us is not None:
             text = f"sync of {_target(event)}"
-            lines += [(event.time_us, event.node, f"{text} starts"),
-                      (event.ended_us, event.node, describe(event)
-                       if event.has_failed else f"{text} completes")]
+            lines += [(event.time_us, line, event.node, f"{text} starts"),
+                      (event.ended_us, event.ended_line, event.node,
+                       describe(event) if event.has_failed
+                       else f"{text} completes")]
         else:
-            lines.append((event.time_us, event.node, describe(event)))
+            lines.append((event.time_us, line, event.node, describe(event)))
     if not history.is_complete:
-        lines.append((*lines[-1][:2], _INCOMPLETE))
-    return sorted(lines, key=lambda line: line[0])
+        lines.append((*lines[-1][:3], _INCOMPLETE))
+    return sorted(lines, key=lambda line: line[:2])
 
 
-def timeline_rows(history: DiskHistory) -> list[list[object]]:
-    """[time, end or null, node, "change"|"sync"|"fault", text] rows."""
+def timeline_rows(history: DiskHistory,
+                  position: Callable[[int], int] = lambda line: line
+                  ) -> list[list[Any]]:
+    """[time, end or null, node, "change"|"sync"|"fault", text, position] rows.
+    `position` takes the index of a line."""
     return [[event.time_us,
              event.ended_us if isinstance(event, Sync)
              else event.time_us, event.node,
              "fault" if is_fault(event) else
-             "sync" if isinstance(event, Sync) else "change", describe(event)]
-            for event in history.events
+             "sync" if isinstance(event, Sync) else "change", describe(event),
+             position(line)]
+            for event, line in zip(history.events, history.event_lines)
             if not isinstance(event, Crash) or event.losses]
 
 

@@ -48,6 +48,7 @@ class Request:
     has_waited: bool = False        # the test timed out
     focus: Event | None = None   # where to open if no step was wrong
     cause: Event | None = None   # where to open even if one was
+    memory_error: Event | None = None  # the same, and before `cause`
     culprit: int | None = None   # the node that the failure names
     until_us: int | None = None  # where to open in any case
     linked: Sequence[Event] = ()
@@ -98,7 +99,7 @@ def record(request: Request) -> dict[str, Any]:
             if len(json.dumps(data, separators=(",", ":"))) <= MAX_BYTES:
                 replies = [_reply_line(data["steps"], reply, senders[reply])
                            for reply in request.replies]
-                if replies and replies[-1] and why != "asked":
+                if replies and replies[-1] and why not in ("asked", "memory"):
                     focus, why = replies[-1][0], "reply"
                 return {**data, "open": focus, "why": why, "links": links,
                         "replies": replies}
@@ -147,6 +148,8 @@ def _focus(request: Request, run: Recording,
     if request.until_us is not None:
         return _step_at(
             upcalls, (min(request.until_us, request.end_us), None)), "asked"
+    if request.memory_error is not None:
+        return _step_at(upcalls, request.memory_error), "memory"
     if request.cause is not None:
         return _step_at(upcalls, request.cause), "event"
     for step in run.steps:
@@ -160,7 +163,9 @@ def _focus(request: Request, run: Recording,
         is_focus = request.focus is not None \
             and step.time_us == request.focus[0]
         # A randomized test names its last step, whatever check has failed.
-        if step.end != RETURNED or is_focus or number != run.found.last:
+        # Without a rule, the replay names a violation of any rule.
+        is_violation = request.replay.rule and number != run.found.last
+        if step.end != RETURNED or is_focus or is_violation:
             return step.number, "wrong"
     if request.has_waited:
         return last, "waits"

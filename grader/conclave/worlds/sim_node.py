@@ -162,11 +162,11 @@ class SimNode(Node):
     def heard_line(self, at_us: int, topic: str, term: str, text: str) -> None:
         """A line of its log, as the real host prints it."""
         line = f"{at_us / 1e6:.6f}  n{self.id}  t{term}  {topic:<8}  {text}"
-        self.log.add(LogLine(at_us / 1e6, line))
+        self.log.add(LogLine(at_us / 1e6, line, self._world.record.position))
 
     def heard_advice(self, at_us: int, text: str) -> None:
         """It did what is allowed and unwise."""
-        self.log.add(LogLine(at_us / 1e6, f"advice: {text}"))
+        self.log.add(LogLine(at_us / 1e6, f"advice: {text}", self._world.record.position))
 
     def waits(self) -> List[str]:
         """What each of its coroutines waits for."""

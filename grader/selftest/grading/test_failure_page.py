@@ -47,9 +47,12 @@ def fields_after(heading, output):
 
 
 def last_fields(output):
-    """The details have each field that did not fit on the last screen."""
-    return {**fields_after("(?:FAILED|CRASHED|TIMEOUT)", output),
-            **fields_after("Details of", output)}
+    """The details have the lines that did not fit on the last screen."""
+    fields = fields_after("(?:FAILED|CRASHED|TIMEOUT)", output)
+    for label, lines in fields_after("Details of", output).items():
+        shown = fields.get(label, [])
+        fields[label] = lines + shown if label == "your log" else shown + lines
+    return fields
 
 
 def words(text):
@@ -78,7 +81,7 @@ class FailurePage(unittest.TestCase):
 
     def check_log(self, lines, rows):
         self.check_in_order(" ".join(STAMP.sub("", line) for line in lines),
-                            " ".join(text for _, _, text in rows))
+                            " ".join(text for _, _, text, _ in rows))
 
     def check_bars(self, rows, page):
         bars = page["contradiction"]["bars"]
@@ -93,7 +96,7 @@ class FailurePage(unittest.TestCase):
                                  (bar["node"], bar["replied_us"]))
         self.assertEqual(bars[-1]["node"], page["wrong"]["node"])
         # A rule is violated when the reply leaves, before a client has it.
-        is_rule = page["contradiction"]["mark"] == "violates the rule"
+        is_rule = "order of the operations" not in page["test"]["observed"]
         compare = self.assertLessEqual if is_rule else self.assertEqual
         compare(page["wrong"]["time"], bars[-1]["replied_us"])
         if "debugger" in page:

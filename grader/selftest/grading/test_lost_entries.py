@@ -67,8 +67,9 @@ class LostEntries(unittest.TestCase):
         fields = collections.defaultdict(str)
         for label, lines in re.findall(r"(?m)^  (\w.{8}) (.*\n(?: {12}.*\n)*)",
                                        text):
-            fields[label.strip()] = fields[label.strip()] \
-                or " ".join(lines.split())
+            # "Details" has the lines that the last screen lacks.
+            whole = f"{fields[label.strip()]} {lines}"
+            fields[label.strip()] = " ".join(whole.split())
         self.assertTrue(fields["actual"], text)
         return fields
 

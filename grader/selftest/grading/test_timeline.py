@@ -130,7 +130,7 @@ class Pages(unittest.TestCase):
                              for one in scene.record.frames))
         self.assertEqual(len(data["operations"]), len(scene.operations))
         self.assertEqual(len(data["steps"]), len(scene.steps))
-        self.assertEqual(data["left_out"], {"frames": 0, "logs": 0})
+        self.assertEqual(data["left_out"], {"frames": 0, "logs": 0, "operations": 0, "disks": 0})
         first = data["frames"][0]
         self.assertEqual(first[4:6], ["REQUEST", "RequestVote"])
         self.assertEqual(first[12]["term"], "1")

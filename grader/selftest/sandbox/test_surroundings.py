@@ -184,7 +184,7 @@ class Errors(unittest.TestCase):
         with mock.patch.object(os, "posix_fallocate",
                                side_effect=OSError(errno.ENOSPC, "")):
             self.assertIn("disk is full", str(surroundings.lack()))
-        self.assertIsNone(surroundings.lack(surroundings.killed()))
+        self.assertIsNone(surroundings.lack())
 
     def test_causes_and_cures(self):
         for number, words in ((errno.ENOSPC, "disk is full.*TMPDIR"),

@@ -23,11 +23,11 @@ function element(tag, className, text = "") {
 }
 
 /**
- * @param {{bars: Bar[], mark: string}} contradiction
+ * @param {{bars: Bar[], mark: string, is_right?: boolean}} contradiction
  * @param {(time: number) => string} when
  * @param {(bar: Bar, index: number) => void} onClick
  */
-export function drawContradiction({ bars, mark }, when, onClick) {
+export function drawContradiction({ bars, mark, is_right: isRight }, when, onClick) {
   const figure = element("div", "mono");
   figure.id = "contradiction";
   figure.role = "group";
@@ -36,7 +36,7 @@ export function drawContradiction({ bars, mark }, when, onClick) {
   bars.forEach((bar, index) => {
     const isWrong = index === bars.length - 1;
     const shape = element("span", "bar", bar.text), track = element("span", "track");
-    shape.classList.toggle("wrong", isWrong);
+    shape.classList.toggle("wrong", isWrong && !isRight);
     shape.classList.toggle("open", bar.is_open);
     shape.style.marginLeft = `${100 * bar.first / end}%`;
     shape.style.width = `${100 * (bar.last - bar.first) / end}%`;

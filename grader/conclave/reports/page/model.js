@@ -68,14 +68,14 @@ function shorter(words) {
 
 function readFrame(row) {
   const [n, time, from, to, type, method, call, stream, arrivals, lost, words,
-    term, fields] = row;
+    term, fields, position] = row;
   const event = {
     what: "frame",
     kind: type === "PING" || type === "PONG" ? KEEPALIVE : method,
-    n, time, from, to, type, method, call, stream, arrivals, lost, term, fields,
+    n, time, from, to, type, method, call, stream, arrivals, lost, term, fields, position,
     end: arrivals.length ? Math.max(...arrivals) : time,
     nodes: [from, to], text: `${from} → ${to}  ${shorter(words)}`,
-    search: `${from} -> ${to} ${words}`.toLowerCase(),
+    search: `${from} -> ${to} ${words.replace(/budget_ms \d+(, )?/, "")}`.toLowerCase(),
   };
   event.brief = brief(event);
   event.search += ` ${event.brief.toLowerCase()} `;
@@ -103,18 +103,20 @@ function readOthers(data) {
   const lives = data.lives || [];
   const isLast = ([time, node, does]) => does === "end"
     && !lives.some((other) => other[0] === time && other[1] === node && other[2] === "start");
-  const addLife = ([time, node, does, text]) =>
-    add("life", LIFE, time, [node], `node ${node} ${text}`, { does });
-  lives.filter((life) => !isLast(life)).forEach(addLife);
-  for (const [time, node, text] of data.logs || [])
-    add("log", OUTPUT, time, [node], `node ${node} logs: ${text.replace(/^ +at \S*\//, "at ")}`);
-  lives.filter(isLast).forEach(addLife);
-  for (const [time, ended, node, does, words] of data.disks || [])
-    add("disk", DISK, time, [node], `node ${node}'s disk: ${words}`,
-      { end: ended === null ? time : ended, does, words });
-  for (const [time, from, to, does] of data.streams || [])
+  for (const life of lives) {
+    const [time, node, does, text] = life;
+    add("life", LIFE, time, [node], `node ${node} ${text}`,
+      { does, position: isLast(life) ? Number.MAX_SAFE_INTEGER : undefined });
+  }
+  for (const [time, node, text, position] of data.logs || [])
+    add("log", OUTPUT, time, [node], `node ${node} logs: ${text.replace(/^ +at \S*\//, "at ")}`,
+      { position });
+  for (const [time, ended, node, does, words, position] of data.disks || [])
+    add("disk", DISK, time, [node], `node ${node}'s disk: ${words.replace(/^disk /, "")}`,
+      { end: ended === null ? time : ended, does, words, position });
+  for (const [time, from, to, does, position] of data.streams || [])
     add("stream", STREAM, time, [from, to], `stream ${from} → ${to} ${does}`,
-      { from, to, does });
+      { from, to, does, position });
   for (const [time, from, to, size] of data.garbage || [])
     add("stream", STREAM, time, [from, to],
       `${from} → ${to}  ${size} bytes that are not a valid frame`,
@@ -127,8 +129,10 @@ function readOthers(data) {
   return events;
 }
 
-const byTime = (a, b) => a.time - b.time
-  || (a.what === "wrong") - (b.what === "wrong") || a.order - b.order;
+/* Within one instant, an event's position in the record gives its order. What the test
+ * itself did has none, and comes first. */
+const byTime = (a, b) => a.time - b.time || (a.what === "wrong") - (b.what === "wrong")
+  || (a.position ?? -1) - (b.position ?? -1) || a.order - b.order;
 let count = 0; /* of all events that ever were */
 
 /* Puts new events among those that are there: mostly behind them. */

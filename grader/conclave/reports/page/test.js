@@ -13,8 +13,17 @@ function paintSide() {
   paintList();
 }
 
+/* The times and the failure's flag stay in sight when the lanes are scrolled. */
+function paintAxis() {
+  const axis = document.getElementById("axis");
+  axis.hidden = scroll.scrollTop === 0;
+  if (axis.hidden) return;
+  prepare(axis, view.width, AXIS_H).drawImage(chart, 0, 0, view.width, view.height);
+}
+
 function paintAll() {
   paint();
+  paintAxis();
   paintList();
   const room = view.width - GUTTER - 12;
   const box = document.getElementById("window");
@@ -38,6 +47,9 @@ function goWrong() {
   const [from, to] = span, spare = Math.max(to - from, LEAST_US * 5) * 0.06;
   setView(from - spare, to + spare);
   select(wrongEvent, false);
+  const place = PLACE.get(DATA.wrong.node);
+  if (place !== undefined)
+    scroll.scrollTop = laneY(place) + view.laneH - scroll.clientHeight;
 }
 
 /* ---- Filters ----------------------------------------------------------- */
@@ -225,6 +237,7 @@ function start(withExtension) {
   document.getElementById("wrong").hidden = !wrongEvent;
   listenToMouse();
   listenToMap();
+  scroll.addEventListener("scroll", paintAxis);
   list.addEventListener("scroll", () => ask(paintSide));
   listenToKeys();
   guardFocus();

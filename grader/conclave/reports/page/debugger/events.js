@@ -88,7 +88,11 @@ export function followSelection(event) {
 /** @param {number} index  of a bar of the contradiction */
 export function showReply(index) {
   const bar = DATA.contradiction?.bars[index], found = RUN.replies[index];
-  if (!bar || bar.replied_us === null) return;
+  if (!bar) return;
+  if (bar.replied_us === null) {
+    answer("This request had no reply before the failure: ", mono(bar.text));
+    return;
+  }
   if (!found) {
     answer(`This reply arrived at ${when(bar.replied_us)}.`, ...howToRecord(bar.replied_us));
     return;

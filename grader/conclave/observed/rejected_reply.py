@@ -1,0 +1,130 @@
+"""Shows a reply that a rule has rejected, with the writes around it.
+
+Such a rule fires before the linearizability checker has a history to check.
+A read is only compared with the last write that was acknowledged before it
+began. Where that decides nothing, nothing is claimed about its value.
+"""
+
+from __future__ import annotations
+
+from typing import Sequence
+
+from ..common.contradiction import Blamed, Contradiction
+from .commands import Command, short
+from .failed_run import FailedRun
+
+_MAX_OVERLAPPING = 3  # writes that are drawn besides the last acknowledged one
+_NIL = "nil"
+_CUT = "..."  # ends a value of which only the start is known
+_WHY_UNSAFE = {"confirmed": "the node had not confirmed that it still leads"}
+
+
+def drawn(run: FailedRun) -> Contradiction | None:
+    wrong = run.wrong
+    if wrong is None:
+        return None
+    values = _values_read(wrong)
+    writes = {key: _writes_to(key, wrong, run.commands) for key in values}
+    # Scripted peers may have written what no client has sent.
+    verdicts = {key: None if run.scripted or value is None
+                else _is_current(value, writes[key], wrong)
+                for key, value in values.items()}
+    stale = [key for key, verdict in verdicts.items() if verdict is False]
+    shown = next(iter(stale or values), None)
+    operations = [*(writes[shown] if shown is not None else ()), wrong]
+    remark, is_right = "", bool(verdicts) and all(verdicts.values())
+    if stale:
+        remark = f"wrong: it misses {operations[0].text}"
+    elif is_right:
+        why = _WHY_UNSAFE.get(run.rule, f"it violates the rule {run.rule}")
+        remark = f"right only by luck: {why}"
+    operations[1:-1] = operations[1:-1][-_MAX_OVERLAPPING:]
+    return Contradiction(tuple(map(_blamed, operations)), remark=remark,
+                         is_right=is_right)
+
+
+def _blamed(command: Command) -> Blamed:
+    """As in _precedes(), a call follows the replies of its instant."""
+    call_us, return_us = command.began_us + 1, None
+    if command.ended_us is not None and not command.error:
+        return_us = max(command.ended_us, call_us)
+    return Blamed(command.text, command.reply, call_us, return_us,
+                  command.attempt, command.node)
+
+
+def _values_read(read: Command) -> dict[bytes, str | None]:
+    """By key, the text of its value, or None if the reply does not show it."""
+    if not read.is_read:
+        return {}
+    name, texts = read.words[0].upper(), [read.reply]
+    if read.reply.startswith("["):
+        texts = read.reply[1:-1].split(", ")
+    if name == b"GETM":
+        texts = texts[:1]
+    is_known = name in (b"GET", b"GETM", b"MGET") and \
+        len(texts) == len(read.keys) and _CUT not in read.reply
+    if not is_known:
+        return dict.fromkeys(read.keys)
+    return dict(zip(read.keys, texts))
+
+
+def _writes_to(key: bytes, read: Command, commands: Sequence[Command]
+               ) -> list[Command]:
+    """The last write that was acknowledged before the read began, if any, and
+    then all that can have taken effect after it."""
+    writes = [command for command in commands
+              if key in command.keys and not command.is_read
+              and (not command.error or command.error == "LOST")]
+    earlier = [write for write in writes if _precedes(write, read)]
+    if not earlier:
+        return writes
+    last = max(reversed(earlier), key=lambda write: write.time_us)
+    return [last, *(write for write in writes
+                    if write is not last and not _precedes(write, last))]
+
+
+def _precedes(write: Command, later: Command) -> bool:
+    return write.ended_us is not None and not write.error and \
+        write.ended_us <= later.began_us
+
+
+def _is_current(value: str, writes: Sequence[Command], read: Command
+                ) -> bool | None:
+    """Whether a value reflects the first of _writes_to(), or a later write."""
+    if not writes or not _precedes(writes[0], read):
+        return True if value == _NIL else None
+    effects = []
+    for write in writes:
+        effect = _effect(write)
+        if effect is None:
+            return None
+        effects.append(effect)
+    (is_append, text), *later = effects
+    appended = tuple(other for appends, other in later if appends)
+    for appends, other in later:
+        starts = (_NIL, *appended) if other == _NIL else (other,)
+        if not appends and value.startswith(starts):
+            return None  # An overlapping write may have replaced the value.
+    if is_append:
+        if text not in value:
+            return False
+        return True if value.endswith(text) and not later else None
+    if value == text:
+        return True
+    is_extended = text == _NIL or value.startswith(text)
+    return None if appended and is_extended else False
+
+
+def _effect(write: Command) -> tuple[bool, str] | None:
+    """Whether a write appends, and its text; None if that is not so simple."""
+    words = write.words[3:] if write.words[0] == b"REQ" else write.words
+    name = words[0].upper()
+    if name == b"DEL":
+        return False, _NIL
+    if name == b"SET" and len(words) == 3 or name == b"APPEND":
+        text = short(words[2], 60)
+    elif name == b"CAS" and len(words) == 4:
+        text = short(words[3], 60)
+    else:
+        return None
+    return None if text.endswith(_CUT) else (name == b"APPEND", text)

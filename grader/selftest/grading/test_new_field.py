@@ -1,0 +1,70 @@
+"""One row in the table of fields reaches every view that is not restricted."""
+
+import json
+import pathlib
+import tempfile
+import unittest
+from dataclasses import replace
+from unittest import mock
+
+import failure_views
+from adapters import shown
+from conclave.course.results import Grade, LabResult, Run
+from conclave.course.verdicts import Check, Verdict
+from conclave.reports import fields, json_file, timeline
+from made_results import made_result
+from scenes import make_scene
+
+MARKER = "restartedThrice"
+ROW = fields.Field(fields.VERDICT, lambda test, reader: [MARKER])
+
+
+def grade_of(stack="own", **more):
+    test = made_result(
+        "election/made", "A claim", "A", "peer", stack, 1, 7, "", "sim",
+        **{"status": "failed", "expected": "one", "observed": "two", **more})
+    lab = LabResult("election", "Lab 2", {}, [Run(stack, [test])],
+                    folder="2-election", supplied={"1-rpc": False})
+    return Grade([lab], 1, "labs", finished=True)
+
+
+class NewField(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(mock.patch.dict(fields.FIELDS, restarts=ROW))
+
+    def test_it_reaches_every_unrestricted_view(self):
+        grade = grade_of()
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        views = {
+            **failure_views.local(grade, pathlib.Path(directory)),
+            **failure_views.platforms(json_file.data_of(grade)),
+            "page": timeline.page(make_scene(1), grade.tests()[0])}
+        self.assertEqual(
+            [name for name, text in views.items() if MARKER not in text], [])
+
+    def test_a_restricted_view_must_opt_in(self):
+        for name, grade in (
+                ("hidden test", grade_of(hidden=True)),
+                ("unreleased solution", grade_of("reference")),
+                ("secret seeds", replace(grade_of(), first_seeds="secret"))):
+            data = json_file.data_of(grade)
+            with self.subTest(name):
+                self.assertNotIn(MARKER, str(failure_views.platforms(data)))
+                self.assertIn(
+                    MARKER, failure_views.platforms(data, shown.STAFF)["text"])
+
+
+class LeadingFailure(unittest.TestCase):
+    def test_feedback_has_only_the_hint_of_the_leading_failure(self):
+        later = Verdict("failed", "", "the vote is kept", "it is lost")
+        grade = grade_of(
+            broken="durable", violated="durable", first_hint="Add a sync.",
+            hint="No crash undid a write.", headline=later,
+            check=Check("failed", "", "a leader", "none", "Check the timer."))
+        views = failure_views.platforms(json_file.data_of(grade))
+        self.assertEqual(json.loads(views.pop("view"))["labs"][0]["tests"][0][
+            "hint"], "Add a sync.")
+        for name, text in views.items():
+            with self.subTest(name):
+                self.assertIn("No crash undid a write.", text)
+                self.assertNotRegex(text, "Add a sync|Check the timer")

@@ -1,0 +1,127 @@
+"""For seeded bugs of every lab, all views of a failure agree on its cause, its
+moment and its hint. VIEWS_BUGS=N tries up to N bugs of each lab."""
+
+import io
+import json
+import os
+import pathlib
+import random
+import re
+import tempfile
+import unittest
+from unittest import mock
+
+import failure_views
+import kit_labs
+from adapters import common, shown
+from conclave import cli
+from conclave.bugs import planted
+from conclave.common import switches
+from conclave.course import hints
+from conclave.reports import timeline
+from conclave.reports.report import Report
+from paths import ROOT
+from recorded import FOLDER
+
+SLOW = 35
+BUGS = int(os.environ.get("VIEWS_BUGS", "1"))
+TIME = re.compile(r"(?m)^ *(\d+\.\d+)(?: s)?  ")  # starts an event's line
+
+
+class Keeping(Report):
+    def results(self, located):
+        self.located = located
+
+
+def letters(text):
+    """Views wrap and escape a text in different ways."""
+    return re.sub(r"\\[nt]|\\u....|[^A-Za-z0-9]", "", text)
+
+
+def bugs_of(folder):
+    """In an order that looks random, and is the same in every run."""
+    paths = sorted(ROOT.glob(f"solution/bugs/{folder}/*.patch"))
+    random.Random(folder).shuffle(paths)
+    for bug in map(planted.load, paths):
+        if bug.changes and bug.caught_by:
+            yield bug
+
+
+class Views(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(
+            self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.dict(
+            os.environ, dict.fromkeys(switches.ALL, "0"), CONCLAVE_COURSE=""))
+
+    def grade(self, bug, test):
+        """None if the bug fails only with real processes or other seeds."""
+        code, report = FOLDER / "views", Keeping(io.StringIO())
+        planted.plant(bug, ROOT, code)
+        cli.main([test, f"--submission={code}", "--world=sim",
+                  f"--html={self.directory}",
+                  f"--json={self.directory / 'result.json'}"], report)
+        located = getattr(report, "located", None)
+        return located if located and located.failure else None
+
+    def check(self, located):
+        test = located.failure.test
+        data = json.loads((self.directory / "result.json").read_text())
+        page = timeline.data_of(
+            (self.directory / test.evidence.page).read_text())
+        views = {**failure_views.local(located.grade, self.directory),
+                 **failure_views.platforms(data, shown.STAFF),
+                 "page": json.dumps(page)}
+        stored, = (one for one in data["labs"][0]["tests"]
+                   if one["name"] == test.name)
+        facts = {"actual": " ".join(stored["report"]["actual"]),
+                 "hint": hints.shown(test),
+                 "state": " ".join(test.evidence.state)}
+        for name, text in views.items():
+            for label, fact in facts.items():
+                if (name, label) != ("learn, short", "state"):  # its own form
+                    self.assertTrue(letters(fact) in letters(text),
+                                    f"{name} lacks the {label}: {fact}")
+        for cause in common.lost_points(shown.look(data, shown.STAFF)):
+            if cause.example == test.name:
+                details = dict(cause.details)
+                self.assertEqual(details["actual"], test.headline.observed)
+                self.assertIn(details.get("hint", ""),
+                              hints.with_names(test.hint))
+        self.check_moment(test.evidence, page)
+
+    def check_moment(self, evidence, page):
+        self.assertLessEqual(page["wrong"]["time"], evidence.at_us)
+        if evidence.contradiction:
+            self.assertAlmostEqual(page["wrong"]["time"], evidence.at_us,
+                                   delta=1000)
+        lines = [*evidence.history, *evidence.own_log, *evidence.disk.lines,
+                 *sum(evidence.logs.values(), [])]
+        for seconds in TIME.findall("\n".join(lines)):
+            self.assertLessEqual(float(seconds), evidence.at_us / 1e6 + 0.001)
+
+    def test_they_agree_in_every_lab(self):
+        for folder in kit_labs.FOLDERS:
+            left, has_bugs = BUGS, False
+            for bug in bugs_of(folder):
+                has_bugs = True
+                located = self.grade(bug, bug.caught_by[0])
+                if located:
+                    with self.subTest(bug.name):
+                        self.check(located)
+                    left -= 1
+                if not left:
+                    break
+            self.assertTrue(left < BUGS or not has_bugs, folder)
+
+    def test_a_wrong_reply_has_the_nodes_as_they_were_then(self):
+        """The checker runs seconds later, when all nodes are equal again."""
+        bug = planted.load(*ROOT.glob("solution/bugs/*/any-node-reads.patch"))
+        located = self.grade(bug, "kv/partitions")
+        self.check(located)
+        test = located.failure.test
+        self.assertLess(test.evidence.at_us, (test.virtual_seconds - 1) * 1e6)
+        header, *rows = test.evidence.state
+        column = header.index("applied")
+        self.assertGreater(len({row[column:].split()[0] for row in rows}), 1)
+        self.assertIn("self-reported", header)
