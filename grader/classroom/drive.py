@@ -107,8 +107,8 @@ class Settings:
 class _Time:
     """How long the system waits for us."""
 
-    def __init__(self, minutes: float):
-        self._began = time.monotonic()
+    def __init__(self, minutes: float, spent_s: float):
+        self._began = time.monotonic() - spent_s
         self.whole_s = minutes * 60
         self.kept_s = min(_KEPT_S, _SHARE * self.whole_s)
 
@@ -129,10 +129,12 @@ def _wanted(settings: Settings, root: pathlib.Path) -> written_work.Wanted:
 
 def run(submitted: pathlib.Path, settings: Settings,
         root: pathlib.Path = ROOT,
-        log: Callable[[str], None] = lambda _: None) -> common.Result:
+        log: Callable[[str], None] = lambda _: None,
+        spent_s: float = 0.0) -> common.Result:
     """Grades what was submitted; a result, whatever happens. What the grader
-    printed goes to log: the seeds are in it, so students must not see it."""
-    limit = _Time(settings.minutes)
+    printed goes to log: the seeds are in it, so students must not see it.
+    `spent_s` of the time limit passed before this call."""
+    limit = _Time(settings.minutes, spent_s)
     with tempfile.TemporaryDirectory(prefix="cv-drive-") as folder:
         path = pathlib.Path(folder) / "result.json"
         work = written_work.take(entry_of(_handed_in(submitted)),
@@ -251,14 +253,15 @@ def _grade(command: Sequence[str], root: pathlib.Path, limit: _Time) -> Tuple[st
 
 
 def main(words: Optional[Sequence[str]] = None) -> int:
-    """drive FORM SUBMITTED [RESULTS]; without the last, to standard output."""
+    """drive FORM SUBMITTED [RESULTS [SPENT_S]]; without RESULTS, to standard output."""
     form, submitted, *rest = sys.argv[1:] if words is None else words
     files = _FILES.get(form, {})
     settings = Settings()
     try:
         settings = Settings.read(ROOT / SETTINGS)
         result = run(pathlib.Path(submitted), settings,
-                     log=lambda text: print(text) if files else None)
+                     log=lambda text: print(text) if files else None,
+                     spent_s=float(rest[1]) if len(rest) > 1 else 0.0)
     except Exception as error:  # somebody has to hear of it, whatever it is
         why = surroundings.cause_of(error) or str(error) or repr(error)
         result = common.trouble(f"{_OURS} about this error: {why}",

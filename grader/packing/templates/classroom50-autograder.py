@@ -7,7 +7,9 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import time
 
+began = time.monotonic()
 here = pathlib.Path(__file__).resolve().parent
 checkout = pathlib.Path.cwd()
 labs = checkout / "labs"
@@ -24,9 +26,11 @@ with tempfile.TemporaryDirectory() as kit, \
         os.environ["PATH"] = f"{tools}/bin:{os.environ['PATH']}"
     python = subprocess.check_output(["sh", "grader/needs", "--python"],
                                      cwd=kit, text=True).strip()
+    spent_s = time.monotonic() - began  # It counts toward the time limit.
     status = subprocess.run(
         [python, "-B", "-m", "classroom.drive", "classroom50",
-         str(labs if labs.is_dir() else checkout), str(checkout)], cwd=kit,
+         str(labs if labs.is_dir() else checkout), str(checkout),
+         str(spent_s)], cwd=kit,
         env={**os.environ, "PYTHONPATH": os.path.join(kit, "grader")}
     ).returncode
 sys.exit(status)

@@ -127,6 +127,23 @@ class Driving(unittest.TestCase):
         found = autolab.render(look(result))
         self.assertIn("the time limit of 0 minutes expired", found)
 
+    def test_time_that_passed_before_the_start_is_subtracted(self):
+        left_s = []
+
+        def grade(command, root, limit):
+            left_s.append(limit.left_s())
+            return "", ""
+
+        settings = drive.Settings(("rpc",), ("1-rpc",), minutes=13)
+        with mock.patch.object(drive.Settings, "read", return_value=settings), \
+                mock.patch.multiple(drive, _grade=grade, close=lambda _: []), \
+                mock.patch("time.monotonic", return_value=0), \
+                mock.patch("builtins.print"):
+            for spent in [], ["100.5"]:
+                drive.main(["classroom50", str(self.submitted),
+                            str(self.folder / "results"), *spent])
+        self.assertEqual(left_s, [750, 649.5])
+
     def test_what_cannot_be_graded_is_told(self):
         (self.submitted / "1-rpc" / "rpc.c").unlink()
         found = gradescope.results(look(self.drive()))

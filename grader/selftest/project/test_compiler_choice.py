@@ -23,6 +23,17 @@ OLD = """case "$*" in
 *-std=c23*) exit 1 ;;
 *' - '* | *' -') ! grep -q __GNUC__ ;;
 esac"""
+# Runs a grade's first make, and prints the compiler of its later builds.
+FIRST_GRADE = """
+import pathlib
+from conclave.processes import sandbox_toolchain
+from conclave.submissions.build import Builder
+root = pathlib.Path.cwd()
+builder = Builder(root, root)
+builder.is_lean = True
+builder.tools([], ["build/needs"])
+print(sandbox_toolchain.environment(root).get("CC"))
+"""
 
 
 class Machine(unittest.TestCase):
@@ -80,12 +91,21 @@ class Choice(Machine):
             self.assertEqual(self.chosen_by_make(), [expected] * 3)
             self.assertEqual(self.chosen_by_a_command(), expected)
 
-    def test_make_uses_the_compiler_that_it_has_just_installed(self):
+    def offer_gcc_16(self):
         self.tool("gcc-16", NEW, "package")
         self.tool("id", "echo 0")
         self.tool("apt-cache", "exit 0")
         self.tool("apt-get", f"cp {self.top}/package/gcc-16 {self.top}/bin")
+
+    def test_make_uses_the_compiler_that_it_has_just_installed(self):
+        self.offer_gcc_16()
         self.assertEqual(self.chosen_by_make(), ["gcc-16"] * 3)
+
+    def test_the_rest_of_that_grade_uses_it_too(self):
+        self.offer_gcc_16()
+        output = self.call(sys.executable, "-c", FIRST_GRADE,
+                           PYTHONPATH=str(ROOT / "grader"))
+        self.assertEqual(output.splitlines()[-1], "gcc-16")
 
     def test_make_notices_that_the_compiler_has_become_old(self):
         self.tool("cc", NEW)
@@ -145,8 +165,20 @@ class Installing(Machine):
                 "sh", TEMPLATES / f"gradescope-{script}",
                 AUTOGRADER=str(self.top)))
 
-    def test_classroom_50_grades_with_the_installed_tools(self):
+    def classroom_50(self, status=0):
         script = shutil.copy(TEMPLATES / "classroom50-autograder.py", self.top)
         self.call("tar", "czf", "../kit.tar.gz", "grader")
-        self.assertRegex(self.call(sys.executable, script),
+        return self.call(sys.executable, script, status=status)
+
+    def test_classroom_50_grades_with_the_installed_tools(self):
+        self.assertRegex(self.classroom_50(),
                          r"(?m)^(/.*)/python3 with \1/cc$")
+
+    def test_classroom_50_passes_on_the_time_that_it_has_spent(self):
+        self.tool("python3", '[ $1 != -B ] || echo "spent $7"', "package")
+        self.assertGreater(float(self.classroom_50().split("spent ")[1]), 0)
+
+    def test_classroom_50_reports_a_failed_installation(self):
+        self.tool("micromamba", "exit 1")
+        self.assertIn("::error::GCC 16 could not be installed",
+                      self.classroom_50(status=1))
