@@ -52,7 +52,7 @@ class Orders(unittest.TestCase):
     def test_a_missing_gdb_is_named(self):
         with tempfile.TemporaryDirectory() as folder:
             for name in ("make", "sh", "python3", "getconf", "pkg-config",
-                         "sed", "cc", "gcc", "mkdir", "touch"):
+                         "sed", "cc", "gcc", "gcc-16", "mkdir", "touch"):
                 path = shutil.which(name)
                 if path is not None:
                     pathlib.Path(folder, name).symlink_to(path)

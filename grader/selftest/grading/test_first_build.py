@@ -3,12 +3,14 @@ The compiler of these tests fails on the kit's files, so nothing is built."""
 
 import os
 import pathlib
+import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 
+from compiler import CC
 from conclave.common.first_build import NOTICE
 from paths import ROOT
 
@@ -17,7 +19,7 @@ COMPILER = """#!/bin/sh
 case " $* " in *" -c grader/"*|*" -c handout/"*)
     echo "compiling $*" >>{log}; exit 1;;
 esac
-exec cc "$@"
+exec {cc} "$@"
 """
 REAL_RUN = "election", "--world", "real", "--replay", "leader_cut_off:1"
 
@@ -29,7 +31,7 @@ class FirstBuild(unittest.TestCase):
         self.top = pathlib.Path(top.name)
         self.log = self.top / "log"
         compiler = self.top / "cc"
-        compiler.write_text(COMPILER.format(log=self.log))
+        compiler.write_text(COMPILER.format(log=self.log, cc=shlex.join(CC)))
         compiler.chmod(0o755)
         self.env = {**os.environ, "CC": str(compiler), "CONCLAVE_CACHE": "",
                     "BUILD": str(self.top / "build")}

@@ -20,6 +20,7 @@ import tempfile
 import time
 
 from basics import manifest
+from compiler import CC
 from conclave.common import contents
 from conclave.processes import reaper
 from packing import workspace
@@ -262,11 +263,11 @@ def workspace_moves(laptop):
 @accident(3)
 def build_dies_while_writing(laptop, step=None):
     laptop.flip()
-    compiler = laptop.top / "bin/cc"
+    compiler = laptop.top / "bin" / os.path.basename(CC[0])
     compiler.parent.mkdir(exist_ok=True)
     compiler.write_text(DYING_COMPILER.format(
         mark=step or laptop.random.choice(["-c", "-shared"]),
-        compiler=shutil.which("cc")))
+        compiler=shutil.which(CC[0])))
     compiler.chmod(0o755)
     status, _ = laptop.finish(laptop.start(
         ["sh", "-c", 'echo $$ >"$0.pid"; exec "$@"', compiler, *GRADE],
