@@ -13,7 +13,7 @@ from conclave.common import switches
 from conclave.common.optional import SKIPPED
 from paths import ROOT
 
-SLOW = 11
+SLOW = 16
 TEST = "election/one_vote_a_term"
 # Breaks the functions that its first argument names, and then grades.
 PROGRAM = """
@@ -69,13 +69,15 @@ class Broken(unittest.TestCase):
             env={**os.environ, **dict.fromkeys(switches.ALL, "1")},
             stdin=subprocess.DEVNULL, capture_output=True, text=True)
         self.assertNotIn("Traceback", done.stdout + done.stderr)
+        if not broken:
+            self.assertNotIn(SKIPPED, done.stderr)
         for name in broken:
             self.assertRegex(done.stderr, f"{SKIPPED}.*IndexError: {name}")
         return done
 
-    def grade(self, *broken):
+    def grade(self, *broken, test=TEST):
         return self.run_with(
-            broken, TEST, "--world=sim", f"--submission={self.code}",
+            broken, test, "--world=sim", f"--submission={self.code}",
             f"--json={self.top}/grade.json", f"--html={self.top}/pages")
 
     def test_grade(self):
@@ -85,6 +87,18 @@ class Broken(unittest.TestCase):
             done = self.grade(*broken)
             self.assertEqual(done.returncode, 1, done.stderr)
             self.assertIn(f"FAILED {TEST}", done.stdout)
+
+    def test_nothing_is_skipped_and_a_randomized_test_gets_its_page(self):
+        self.assertEqual(self.grade(test="election/swarm").returncode, 1)
+        self.assertTrue(list(self.top.glob("pages/election-swarm*.html")))
+
+    def test_a_memory_bug_that_explains_the_failure_is_no_warning_too(self):
+        start = "void election_start(void)\n{\n"
+        self.file.write_text("#include <stdlib.h>\n" + self.source.replace(
+            start, start + "void *volatile p = malloc(8); free(p); free(p);"))
+        report = self.grade().stdout
+        self.assertRegex(report, "cause +double free")
+        self.assertNotIn("Memory warning", report)
 
     def test_learn(self):
         order = json.dumps([str(self.code), [TEST, "--world=sim"], 80])
