@@ -134,9 +134,10 @@ class Driving(unittest.TestCase):
             left_s.append(limit.left_s())
             return "", ""
 
-        settings = drive.Settings(("rpc",), ("1-rpc",), minutes=13)
-        with mock.patch.object(drive.Settings, "read", return_value=settings), \
-                mock.patch.multiple(drive, _grade=grade, close=lambda _: []), \
+        given = drive.Settings(("rpc",), ("1-rpc",), minutes=13)
+        with mock.patch.object(drive.Settings, "read", return_value=given), \
+                mock.patch.object(drive, "_grade", grade), \
+                mock.patch.object(drive, "close", return_value=[]), \
                 mock.patch("time.monotonic", return_value=0), \
                 mock.patch("builtins.print"):
             for spent in [], ["100.5"]:
