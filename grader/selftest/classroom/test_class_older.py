@@ -215,9 +215,10 @@ class Older(Results):
         wanted += self.play(old, "old", CORRECTIONS)
         # Since kit 1.5, --term repeats the lab's warning about late.json.
         wanted[-1] = 1, wanted[-1][1]
-        total = self.table("old/term.csv", "name")["ada"]["total, %"]
-        if commit == COMMITS["1.22"]:
+        # Kit 1.23 writes the table only after that warning is reviewed.
+        if commit in (COMMITS["1.22"], COMMITS["1.23"]):
             self.check_reviewed_term(old)
+        total = self.table("old/term.csv", "name")["ada"]["total, %"]
         shutil.rmtree(top / "old")
         if not Older.today:
             Older.today = self.play(ROOT, "new", TERM + CORRECTIONS)
