@@ -39,6 +39,8 @@ async def arguments(c):
     await says(c, node, "CLERK 0 SET n 4", b"OK")
     await says(c, node, "CLERK 0 INCR n", 5)
     await says(c, node, "CLERK 0 PTTL n", -1)
+    await says(c, node, "FLUSHALL", b"OK")
+    await says(c, node, "CLERK 0 GET n", None)
 
 
 @test("Each fate gives its reply", points=1)
