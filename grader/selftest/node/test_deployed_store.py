@@ -139,6 +139,27 @@ def saturated(clients, delay_ms, least_rate):
     return writes_wait
 
 
+@test("Large writes share a distant link", points=1, peers=[2, 3], start=False,
+      config=PATIENT)
+async def fills_distant_link(c):
+    """A round trip takes over half of rpc_timeout_ms, and one write fills the
+    first window."""
+    delay_ms, value_bytes = 120, 8000
+    await deploy(c)
+    seat, = await sit(c, 2)
+    link = Link(c, seat, delay_ms)
+    link.tasks.append(asyncio.ensure_future(link.serve()))
+    try:
+        await c.kv.client().run("SET", "a", 1)
+        rate = await flood(
+            c, [encode_command("SET", "a", "x" * value_bytes)] * 8, 8)
+    finally:
+        for task in link.tasks:
+            task.cancel()
+    writes = rate * delay_ms / value_bytes
+    c.check(writes > 4, "many writes per round trip", f"{writes:.1f}")
+
+
 class Deployed(unittest.TestCase):
     def test_steps_for_tests_are_refused(self):
         holds(self, "transactions", refuses_steps, [1])
@@ -149,6 +170,9 @@ class Deployed(unittest.TestCase):
     def test_a_full_disk_keeps_reads(self):
         for lab in "kv", "sharding", "transactions":
             holds(self, lab, keeps_reading, [1])
+
+    def test_large_writes_share_a_distant_link(self):
+        holds(self, "kv", fills_distant_link, [1])
 
     def test_a_slow_link_keeps_a_short_queue(self):
         holds(self, "kv", saturated(8, 0, 110), [1])

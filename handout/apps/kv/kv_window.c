@@ -11,11 +11,13 @@ static constexpr size_t FIRST_WINDOW_BYTES = 8u << 10;
 static constexpr size_t FRAME_BYTES = 16; /* an entry's share of the headers */
 static constexpr size_t MAX_GROWTH = 4;   /* times the bytes in flight */
 static constexpr uint64_t PERIOD_US = 1000000;
+static constexpr uint64_t PAIR_PAUSE_US = 10000000; /* after a slow pair */
 
 static struct list waiting = {&waiting, &waiting};
 static size_t window_bytes = FIRST_WINDOW_BYTES;
 static size_t in_flight_bytes;
 static uint64_t fastest_commit_us = UINT64_MAX;
+static uint64_t next_pair_us; /* see may_try_pair */
 
 static struct {
     uint64_t started_us;
@@ -44,6 +46,18 @@ static void shrink_if_unused(void)
     period.peak_bytes = in_flight_bytes;
 }
 
+/* On a distant link, the window grows to less than twice the bytes in flight, so writes
+ * that go alone would do so forever. Two may go together if a second one's time on the
+ * link fits too, unless such a pair was slow a short while ago. */
+static bool may_try_pair(const struct conclave_window_slot *slot,
+                         uint64_t commit_us, uint64_t allowed_us)
+{
+    return slot->in_flight_bytes == slot->bytes &&
+           2 * commit_us - fastest_commit_us <= allowed_us &&
+           commit_us <= node_config()->rpc_timeout_ms * UINT64_C(1000) &&
+           node_upcall_us() >= next_pair_us;
+}
+
 static void adapt_window(const struct conclave_window_slot *slot)
 {
     uint64_t commit_us = node_upcall_us() - slot->admitted_us + 1;
@@ -57,6 +71,12 @@ static void adapt_window(const struct conclave_window_slot *slot)
 
     if (carried_bytes > MAX_GROWTH * slot->in_flight_bytes)
         carried_bytes = MAX_GROWTH * slot->in_flight_bytes;
+    if (carried_bytes < 2 * slot->bytes &&
+        may_try_pair(slot, commit_us, allowed_us))
+        carried_bytes = 2 * slot->bytes;
+    if (commit_us > allowed_us && slot->in_flight_bytes > slot->bytes &&
+        slot->in_flight_bytes <= 2 * slot->bytes)
+        next_pair_us = node_upcall_us() + PAIR_PAUSE_US;
     if (commit_us > allowed_us ? carried_bytes < window_bytes
                                : carried_bytes > window_bytes)
         window_bytes = carried_bytes;
