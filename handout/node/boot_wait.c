@@ -10,6 +10,7 @@
 #include "conclave_wait.h"
 #include "node.h"
 #include "raft.h"
+#include "rpc.h"
 
 /* How long a peer that runs may take to dial, or to accept a new directory (belong.c). */
 constexpr uint32_t CONNECTING_MS = 2000;

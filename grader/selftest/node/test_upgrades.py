@@ -1,5 +1,5 @@
-"""Nodes of the last release share a replica group with today's, and a stored log
-keeps its rules (handout/apps/sharding/shard_upgrade.h)."""
+"""Nodes of the last release share a replica group with today's, and a stored
+log keeps its rules (handout/apps/sharding/shard_upgrade.h)."""
 
 import pathlib
 import tempfile
