@@ -96,6 +96,11 @@ async def watches_elsewhere(c):
         await c.start(former)
         await c.sleep(1000)
 
+    client = await c.client(4)
+    in_one_shard = [f"{{lock}}{number}" for number in range(1000)]
+    expect(c, await client.cmd("WATCH", *in_one_shard), b"OK")
+    expect(c, await execute(client), [b"OK"])
+
     client = await watching(c, 4)
     shard = await c.cmd(4, "CLUSTER", "KEYSLOT", "lock") // 1024
     expect(c, await c.cmd(4, "SHARD", "MOVE", 2, shard), b"OK")

@@ -32,7 +32,8 @@ struct conclave_entry_view conclave_view_commands(struct bytes entry);
 /* It is conclave_view_commands, unless the app has more kinds of entries. */
 extern struct conclave_entry_view (*conclave_view_entry)(struct bytes entry);
 
-/* The token in the value of a KV_GET or a KV_CHECK; 0 if there is none. */
+/* The token in the value of a KV_CHECK or the amount of a KV_GET; 0 if there is none.
+ * A shard would count a KV_GET's value as written data. */
 uint64_t conclave_watch_token(const struct kv_command *command);
 
 /* A full table drops its oldest registrations. */

@@ -154,8 +154,11 @@ uint64_t conclave_watch_token(const struct kv_command *command)
 {
     uint64_t token = 0;
 
-    if ((command->op == KV_GET || command->op == KV_CHECK) &&
-        command->key_count == 1 && command->value.len == sizeof token)
+    if (command->key_count != 1)
+        return 0;
+    if (command->op == KV_GET)
+        return (uint64_t)command->amount;
+    if (command->op == KV_CHECK && command->value.len == sizeof token)
         memcpy(&token, command->value.data, sizeof token);
     return token;
 }
