@@ -136,6 +136,14 @@ class Deciding(Course):
         self.assertEqual((self.withheld(), draft.exists()), ({}, False))
         self.assertIn('"canvas.csv"', (RESULTS / "index.html").read_text())
 
+    def test_a_new_grade_without_a_report_leaves_no_old_one_to_post(self):
+        self.do(POST)
+        paths = RESULTS / "canvas.csv", RESULTS / "final-grades.csv"
+        self.assertTrue(all(path.exists() for path in paths))
+        self.code("mail.c", 2)
+        self.do("--one mail.c --student ann --lab rpc")
+        self.assertFalse(any(path.exists() for path in paths))
+
     def test_the_terms_review_reaches_the_labs_files(self):
         self.submit("bob", 10, "_LATE")
         self.do(GRADE, 1)
