@@ -9,7 +9,7 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import Sequence
 
-from .common.notice import Notice, notice, students_of
+from .common.notice import Notice, causes, kind_of, notice, students_of
 from .gradebooks import brightspace, canvas, moodle
 from .gradebooks.posted import Posted
 from .grading import flakiness
@@ -44,11 +44,12 @@ def decide(inputs: Inputs, request: Request, exports: Sequence[Roster] = (),
     warnings += _about_outputs(facts) + ledger.about_course_file()
     warnings += questions.warnings(facts, is_publishing=bool(
         exports or accept or is_for_term or inputs.plan.require_accept
-        or feedback.has_gradescope(facts.rows)))
+        or feedback.has_gradescope(facts.rows) or ledger.lacked_questions))
     open_warnings = review(warnings)
     in_doubt = doubted.find(facts, [*open_warnings, *ledger.doubts()])
-    acceptance = ledger.judge(accept, in_doubt,
-                              doubted.prevent_accepting(open_warnings))
+    acceptance = ledger.judge(
+        accept, in_doubt, doubted.prevent_accepting(open_warnings),
+        questions.UNGRADED in map(kind_of, causes(open_warnings)))
 
     states = {}
     for student, mark in facts.all_marks.items():

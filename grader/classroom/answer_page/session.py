@@ -59,9 +59,8 @@ class Session:
         self._problem = ""
         self._stamp = self._current_stamp()
         self._load()
-        with store.locked(results, "points"):
-            if not on_disk.exists(self.table_path):
-                write_table(self._class)
+        if not on_disk.exists(self.table_path):
+            write_table(self._class)
         with self._files() as files:
             self._key = files.journal.key
 

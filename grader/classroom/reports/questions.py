@@ -24,6 +24,7 @@ from ..results.store import Graded
 from . import written_work
 from .standing import Class
 
+UNGRADED = "ungraded-questions"  # a kind of warning
 _COLUMN = "Questions"
 _INSTRUCTIONS = "about-points.txt"
 _RUBRIC = re.compile(
@@ -115,7 +116,7 @@ def warnings(told: Class, is_publishing: bool) -> list[Notice]:
             "course file", points, f"{most:g}"))
     if is_publishing and not is_imported:
         found.append(notice(
-            "ungraded-questions", "the assignment announces {} points for "
+            UNGRADED, "the assignment announces {} points for "
             "written questions, but no imported columns add up to that. Enter "
             "them in answers/points.csv and give that to --manual, or correct "
             "question_points", points))
@@ -140,8 +141,9 @@ def write_table(told: Class) -> int:
         else QUESTION_POINTS
     path = table_path(told)
     if points:
-        manual.write_template(path, f"{_COLUMN} ({points}) [team]", told.rows,
-                              told.comma)
+        with store.locked(told.inputs.results, "points"):
+            manual.write_template(path, f"{_COLUMN} ({points}) [team]",
+                                  told.rows, told.comma)
         store.write_text(path.with_name(_INSTRUCTIONS), "\n".join([
             *rubrics(told), *written_work.other_answers(told.rows),
             f"Enter each student's total, out of {points}, in {path.name}. "

@@ -31,7 +31,7 @@ def prepare(told: Class) -> dict[str, pathlib.Path]:
     with store.locked(told.inputs.results, "points"):
         _add_rows(points, told, {row.student: row
                                  for row in questions.without_points(told)})
-    if told.is_open("ungraded-questions") or questions.is_incomplete(told):
+    if told.is_open(questions.UNGRADED) or questions.is_incomplete(told):
         questions.write_table(told)  # The answers may be kept elsewhere.
         tables["--manual"] = points
     return tables

@@ -7,6 +7,7 @@ import json
 import os
 import random
 import signal
+import threading
 import unittest
 import urllib.error
 import urllib.request
@@ -17,6 +18,7 @@ from class_results import calculation
 from classroom.answer_page import submissions, table
 from classroom.common.decoded import Formats
 from classroom.common.trouble import Trouble
+from classroom.reports import staff_tables
 from written_class import (NAMES, RESULTS, TABLE, Tab, WrittenClass,
                            answers_file, cells)
 
@@ -242,6 +244,22 @@ class Colleagues(Graded):
     def test_an_unchanged_class_is_not_sent_again(self):
         self.assertEqual(self.tab.ask("state"), {})
 
+    def test_a_report_that_adds_a_row_erases_no_entry(self):
+        saving = threading.Thread(target=self.tab.save,
+                                  args=("of 101", 0, "2"))
+        replace_file = staff_tables.replace_file
+
+        def after_an_entry(path, data):
+            saving.start()
+            saving.join(0.5)  # It ends only if nothing holds it back.
+            replace_file(path, data)
+
+        write_cells(cells()[:-1])
+        with mock.patch.object(staff_tables, "replace_file", after_an_entry):
+            self.do(f"--report {RESULTS}", None)
+        saving.join()
+        self.assertEqual([row[4] for row in cells()[1:]], ["2", "", ""])
+
     def test_two_processes_lose_nothing(self):
         names = {str(200 + at): f"Kim {'x' * at}y" for at in range(20)}
         self.graded_class({**NAMES, **names})
@@ -305,6 +323,15 @@ class Resubmissions(Graded):
             ["resubmitted", "done", "resubmitted", "resubmitted"])
         self.tab.save("new of 101", 0, "1")
         self.assertEqual(self.status("of 101"), "done")
+
+    def test_the_report_doubts_the_points_for_an_earlier_answer(self):
+        for question in 0, 1:
+            self.tab.save("of 101", question, "1")
+        self.imported()
+        self.upload("101", answers_file("new of 101.", "second of 101."))
+        self.grade()
+        marks = self.table(RESULTS / "marks.csv", "id")
+        self.assertEqual(marks["101"]["status"], "in doubt")
 
     def test_an_entry_is_for_the_text_that_the_page_showed(self):
         self.upload("101", answers_file("new of 101.", ""))

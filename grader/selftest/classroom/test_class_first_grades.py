@@ -26,6 +26,7 @@ BRIGHTSPACE = "OrgDefinedId,Username,Name,End-of-Line Indicator\n"
 REPORT = "--report rpc-results"
 TIMES = pathlib.Path("rpc-results/late-times.csv")
 POINTS = pathlib.Path("rpc-results/answers/points.csv")
+FINAL_GRADES = "rpc-results/final-grades.csv"
 UNGRADED = "warning: the assignment announces 6 points"
 
 
@@ -85,6 +86,18 @@ class Questions(Course):
             self.assertIn("announces 6 points", self.do(line, 1))
         self.assertIn("Questions (6)", POINTS.read_text())
         self.assertEqual(self.column()["Alder, Ann"], "10")
+
+    def test_a_plain_report_keeps_the_doubt_of_a_command_that_publishes(self):
+        self.do("d --lab rpc")
+        for line in (f"{REPORT} --accept", "--term rpc-results --out t.csv",
+                     f"{REPORT} --canvas book.csv --column Lab --scale"):
+            self.course("question_points = 0")
+            self.do(REPORT)
+            self.assertIn("10", self.column(FINAL_GRADES).values())
+            self.course("question_points = 6")
+            self.do(line, 1)
+            self.assertIn(UNGRADED, self.do(REPORT, 1))
+            self.assertEqual(self.column(FINAL_GRADES), {})
 
     def test_only_columns_that_can_be_the_questions_settle_the_warning(self):
         self.do("d --lab rpc")
