@@ -186,6 +186,21 @@ class Grading(Class):
         self.assertEqual(json.loads((folder / "result.json").read_text())
                          ["submission"], str(folder / "submission"))
 
+    def test_results_inside_the_kit_name_no_other_student(self):
+        """There, the grader prints the paths of a submission as relative ones."""
+        (ROOT / "build").mkdir(exist_ok=True)
+        inside = self.enterContext(tempfile.TemporaryDirectory(dir=ROOT / "build"))
+        out, twins = pathlib.Path(inside) / "results", self.folder / "twins"
+        for name in "castor", "pollux":
+            (twins / name / "1-rpc").mkdir(parents=True)
+            (twins / name / "1-rpc" / "f0.c").write_text("/* located */\n")
+        self.run_it(twins, "--twice", 0, "--jobs", 1, out=out)
+        self.assertEqual(self.calls(), 1)
+        for name in "castor", "pollux":
+            told = store.read_json(out / "students" / name / store.FOR_STUDENT / store.RESULT)
+            self.assertEqual(told["labs"][0]["tests"][0]["report"],
+                             {"location": ["labs/1-rpc/f0.c:1"]})
+
     def test_equal_work_starts_one_process(self):
         for name in "twin-1", "twin-2", "twin-3":
             shutil.copytree(self.handed / "ada", self.folder / "twins" / name)
