@@ -1,5 +1,7 @@
 """One row in the table of fields reaches every view that is not restricted."""
 
+import contextlib
+import io
 import json
 import pathlib
 import tempfile
@@ -52,6 +54,14 @@ class NewField(unittest.TestCase):
                 self.assertNotIn(MARKER, str(failure_views.platforms(data)))
                 self.assertIn(
                     MARKER, failure_views.platforms(data, shown.STAFF)["text"])
+
+    def test_an_error_in_it_does_not_cost_the_result_file(self):
+        fields.FIELDS["restarts"] = ROW._replace(
+            lines=mock.Mock(side_effect=KeyError("node")))
+        with contextlib.redirect_stderr(io.StringIO()) as errors:
+            data = json_file.data_of(grade_of())
+        self.assertIn("KeyError", errors.getvalue())
+        self.assertIn("two", failure_views.platforms(data)["text"])
 
 
 class LeadingFailure(unittest.TestCase):
