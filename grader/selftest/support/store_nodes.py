@@ -95,7 +95,9 @@ class Nodes(Launcher):
     def write_config(self, node):
         timeout_ms = 2 * self.heartbeat_ms + 10 \
             if node in self.leaders.values() else NEVER_MS
-        lines = [f"cluster {self.cluster}", "lock_ms 20",
+        # With min_room_mb, a write that waits for four election timeouts gets
+        # LOST. These are so short that one slow sync would do that.
+        lines = [f"cluster {self.cluster}", "lock_ms 20", "min_room_mb 0",
                  f"pre_vote {self.pre_vote}",
                  f"heartbeat_ms {self.heartbeat_ms}",
                  f"rpc_timeout_ms {self.heartbeat_ms - 1}",
