@@ -51,7 +51,7 @@ def culprit_of(bug, tests, without=()):
                                  without=without)
     print(f"{bug.stage}/{bug.name}: {found}", flush=True)
     assert found.test, f"{bug.name} fails none of {tests}"
-    return found.diagnosis.culprit
+    return found.culprit
 
 
 class Rates(unittest.TestCase):
