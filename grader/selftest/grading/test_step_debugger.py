@@ -326,9 +326,11 @@ class Safety(unittest.TestCase):
             trial = mock.Mock(world="sim", stack="own",
                               html=mock.Mock(directory=WORK))
             test.name = trial.name = "election/secret"
-            (WORK / "election-secret-sim.html").write_text(PAGE.read_text())
+            data = stepping.timeline.data_of(PAGE.read_text())
             with mock.patch.object(stepping, "_chosen",
                                    return_value=(None, test)), \
+                    mock.patch.object(stepping.timeline, "with_report",
+                                      return_value=data), \
                     mock.patch.object(stepping, "_record",
                                       return_value=RUN) as record, \
                     mock.patch.dict("os.environ", CONCLAVE_STEPS="1"):
