@@ -18,7 +18,8 @@ def check_outputs_agree(test, results):
     rows = _rows(results / "marks.csv", "name")
     final = {name for name, row in rows.items()
              if row["status"] not in NOT_FINAL}
-    test.assertEqual(set(_rows(results / "final-grades.csv", "name")), final)
+    for path in results.glob("final-grades.csv"):  # --one deletes it.
+        test.assertEqual(set(_rows(path, "name")), final)
     page = (results / "index.html").read_text()
     for name, row in rows.items():
         line, = re.findall(f"<tr>.*>{name}</span>.*", page)

@@ -93,7 +93,8 @@ class OlderTables:
             stack.callback(os.chdir, home)
             os.chdir(copy)
             os.environ["CONCLAVE_COURSE"] = str(copy / "course.ini")
-            for words in commands:
+            # Unlike kit 1.23, today's kit keeps the last posting's --missing.
+            for words in [*report, "--missing", "none"], commands[1]:
                 _, said = self.test.run_command(*words)
                 self.test.run_command(*words, *codes_in(said))
         self.jobs.append((str(copy), self.test.now.isoformat(), commands))
