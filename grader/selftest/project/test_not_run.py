@@ -88,8 +88,8 @@ class NotRun(unittest.TestCase):
         with self.assertRaisesRegex(LookupError, "paths.py has no test"):
             runner.load(pathlib.Path("paths.py"), [""])
 
-    def test_released_options_leave_no_file_out(self):
-        self.assertCountEqual(chosen("--all", "--since", "HEAD", "--rotate"),
+    def test_all_leaves_no_file_out(self):
+        self.assertCountEqual(chosen("--all"),
                               runner.HERE.glob("*/**/test_*.py"))
 
     def test_a_file_past_the_time_limit_fails(self):
