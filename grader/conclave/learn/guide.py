@@ -345,7 +345,7 @@ def ending(progress: Progress, is_tested: bool = False) -> Place | None:
     if has_extras(progress) and choices.unfinished(progress):
         return Place(action="choose what to learn next.",
                      command=progress.command)
-    if progress.submission != progress.root / "labs":
+    if not progress.is_in_labs:
         return None
     if progress.has_plain_grade and not is_tested:
         return Place(action="check all of your work.", command="make grade")

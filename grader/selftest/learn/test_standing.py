@@ -242,6 +242,12 @@ class OtherRoutes(Student):
         self.assertEqual(guide.ending(progress).command, "make submission")
         self.assertNotIn("make grade", notices._how_to_submit(progress))
 
+    def test_nothing_says_to_pack_code_outside_labs(self):
+        self.plan = plan_of("[lab rpc]\n")
+        progress = self.progress()
+        self.assertIsNone(guide.ending(progress))
+        self.assertIn("packs only labs/", notices._how_to_submit(progress))
+
     def test_a_lab_is_finished_at_each_deadline_also_with_a_skip(self):
         self.plan = plan_of(
             "[lab rpc]\ndue = 2030-01-01\nthrough = rpc/run-jobs\n"
