@@ -1,6 +1,6 @@
 mapreduce.below := rpc
 mapreduce.app := apps/16-mapreduce/*.c apps/messages/*.c
-mapreduce.seconds := 15
+mapreduce.seconds := 19
 mapreduce.teaches := Jobs on your own files, with workers that crash or lag.
 # A node calls itself.
 mapreduce.needs_all_of_rpc := yes
