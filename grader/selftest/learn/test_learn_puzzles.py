@@ -19,7 +19,7 @@ class Puzzles(unittest.TestCase):
     def test_a_container_names_the_command_that_publishes_a_port(self):
         keys = puzzles.Puzzles(types.SimpleNamespace(
             step=None, progress=types.SimpleNamespace(
-                root=ROOT, submission=ROOT / "labs")))
+                submission=ROOT / "labs", has_plain_grade=False)))
         self.addCleanup(keys.close)
         with mock.patch.object(puzzles, "harm",
                                lambda _: catalog.puzzles()["double-vote"]):
