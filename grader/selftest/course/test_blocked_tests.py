@@ -13,7 +13,7 @@ from conclave.bugs import planted
 from conclave.course import discover
 from full_run import IS_FULL
 
-SLOW = 18
+SLOW = 48
 SAMPLE = 4
 
 
