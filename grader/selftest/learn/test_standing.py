@@ -246,7 +246,7 @@ class OtherRoutes(Student):
         self.plan = plan_of("[lab rpc]\n")
         progress = self.progress()
         self.assertIsNone(guide.ending(progress))
-        self.assertIn("packs only labs/", notices._how_to_submit(progress))
+        self.assertIn("does not pack it", notices._how_to_submit(progress))
 
     def test_a_lab_is_finished_at_each_deadline_also_with_a_skip(self):
         self.plan = plan_of(
