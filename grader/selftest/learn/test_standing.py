@@ -234,6 +234,7 @@ class OtherRoutes(Student):
         self.plan = plan_of("[lab rpc]\n")
         progress = self.progress()
         progress.root = self.top
+        self.assertEqual(progress.command, "make learn")
         self.assertEqual(guide.ending(progress).command, "make grade")
         self.assertEqual(guide.ending(progress, True).command,
                          "make submission")
