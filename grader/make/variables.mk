@@ -35,6 +35,26 @@ ifeq ($(filter KIT,$(typed)) $(filter debug,$(MAKECMDGOALS)),KIT debug)
 $(error make debug takes no KIT; to debug with a kit's tests, run it in a checkout of that kit)
 endif
 
+# A goal that cannot use SUBMISSION must not take other code in its place.
+TAKE_SUBMISSION := grade learn demo play debug mapreduce
+is_submission = $(shell [ $(call q,$(SUBMISSION)) -ef $(call q,$1) ] && echo yes)
+ifneq ($(SUBMISSION),)
+ifneq ($(filter submission,$(MAKECMDGOALS)),)
+$(if $(call is_submission,labs),,$(error make submission packs only labs/, but SUBMISSION is \
+    $(SUBMISSION); copy your work into labs/, and omit SUBMISSION))
+endif
+ifneq ($(if $(filter $(TAKE_SUBMISSION),$(MAKECMDGOALS)),,$(filter SUBMISSION,$(typed))),)
+ifneq ($(filter hunt,$(MAKECMDGOALS)),)
+$(if $(call is_submission,labs),,$(error make hunt takes no SUBMISSION; to run hunts outside \
+    labs/, use ARGS="--file FILE"))
+endif
+ifneq ($(filter all asan nodes node-%,$(MAKECMDGOALS)),)
+$(if $(call is_submission,$(STAGES)),,$(error nodes are built from STAGES, not from SUBMISSION; \
+    use STAGES=$(SUBMISSION)))
+endif
+endif
+endif
+
 # The course file (docs/configuration.md), if it is named on the command line.
 ifneq ($(filter command override,$(origin COURSE)),)
 export CONCLAVE_COURSE := $(if $(filter-out /%,$(firstword $(COURSE))),$(CURDIR)/)$(COURSE)

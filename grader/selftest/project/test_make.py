@@ -185,6 +185,30 @@ class Make(unittest.TestCase):
         self.assertNotEqual(self.status, 0)
         self.assertIn("make debug takes no KIT", text)
 
+    def test_no_goal_takes_other_code_than_the_submission(self):
+        other = self.folder / "my work"
+        other.mkdir()
+        for goal, remedy in (("submission", "copy your work into labs/"),
+                             ("hunt", "--file FILE"),
+                             ("node-rpc", f"use STAGES={other}"),
+                             ("nodes", f"use STAGES={other}")):
+            with self.subTest(goal):
+                text = self.make("-n", goal, "PART=election",
+                                 f"SUBMISSION={other}")
+                self.assertNotEqual(self.status, 0)
+                self.assertIn(remedy, text)
+                text = self.make("-n", goal, "PART=election",
+                                 "SUBMISSION=./labs/")
+                self.assertEqual(self.status, 0, text)
+
+    def test_a_submission_that_another_goal_uses_stops_only_packing(self):
+        with mock.patch.dict(os.environ, SUBMISSION="solution"):
+            self.assertIn("packs only labs/", self.make("-n", "submission"))
+            text = self.make("-n", "node-rpc")
+            self.assertEqual(self.status, 0, text)
+        text = self.make("-n", "node-rpc", "grade", "SUBMISSION=solution")
+        self.assertEqual(self.status, 0, text)
+
     def test_variables_of_tools_and_of_the_environment_pass(self):
         with mock.patch.dict(os.environ, SUBMISION="labs", LABS="rpc"):
             text = self.make("help", "CC=cc", "AR=ar", "CPPFLAGS=-DA=1",
