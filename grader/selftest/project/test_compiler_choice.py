@@ -44,7 +44,8 @@ class Machine(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.top = pathlib.Path(directory.name).resolve()
         self.kit = self.top / "source"
-        shutil.copytree(ROOT / "grader/make", self.kit / "grader/make")
+        for name in "grader/make", "grader/basics":
+            shutil.copytree(ROOT / name, self.kit / name)
         for name in ("Makefile", "grader/needs", "grader/toolchain",
                      "grader/launch.py"):
             shutil.copy(ROOT / name, self.kit / name)
