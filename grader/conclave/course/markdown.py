@@ -3,6 +3,7 @@ masked text, and unmask what you take from it."""
 
 from __future__ import annotations
 
+import functools
 import re
 
 _MASK = "\ufdd0"  # Unicode reserves it for a program's internal use.
@@ -13,6 +14,7 @@ _FENCED = re.compile(
 _LINE_START = re.compile(rf"^[ \t]*(?=[^\s{_MASK}])", re.MULTILINE)
 
 
+@functools.lru_cache(maxsize=64)
 def masked(text: str) -> str:
     """Puts a mark before each line of fenced code. No line moves."""
     return _FENCED.sub(lambda block: block[1] + _LINE_START.sub(
