@@ -36,22 +36,24 @@ $(error make debug takes no KIT; to debug with a kit's tests, run it in a checko
 endif
 
 # A goal that cannot use SUBMISSION must not take other code in its place.
-TAKE_SUBMISSION := grade learn demo play debug mapreduce
-is_submission = $(shell [ $(call q,$(SUBMISSION)) -ef $(call q,$1) ] && echo yes)
 ifneq ($(SUBMISSION),)
+is_submission = $(shell [ $(call q,$(SUBMISSION)) -ef $(call q,$1) ] && echo yes)
+# settings.mk overrides a value that has a ~.
+is_unused := $(and $(filter 0,$(MAKELEVEL)),$(filter command override,$(origin SUBMISSION)),$(if \
+    $(filter grade learn demo play debug mapreduce,$(MAKECMDGOALS)),,yes))
+node_goals := $(filter all asan nodes node-% $(OUT)/node-% bench%,\
+    $(filter-out bench-grade bench-suspects,$(MAKECMDGOALS)))
 ifneq ($(filter submission,$(MAKECMDGOALS)),)
 $(if $(call is_submission,labs),,$(error make submission packs only labs/, but SUBMISSION is \
-    $(SUBMISSION); copy your work into labs/, and omit SUBMISSION))
+    $(SUBMISSION); omit it, once your work is in labs/))
 endif
-ifneq ($(if $(filter $(TAKE_SUBMISSION),$(MAKECMDGOALS)),,$(filter SUBMISSION,$(typed))),)
-ifneq ($(filter hunt,$(MAKECMDGOALS)),)
+ifneq ($(and $(is_unused),$(filter hunt,$(MAKECMDGOALS))),)
 $(if $(call is_submission,labs),,$(error make hunt takes no SUBMISSION; to run hunts outside \
     labs/, use ARGS="--file FILE"))
 endif
-ifneq ($(filter all asan nodes node-%,$(MAKECMDGOALS)),)
-$(if $(call is_submission,$(STAGES)),,$(error nodes are built from STAGES, not from SUBMISSION; \
-    use STAGES=$(SUBMISSION)))
-endif
+ifneq ($(and $(is_unused),$(node_goals)),)
+$(if $(call is_submission,$(STAGES)),,$(error make $(firstword $(node_goals)) takes no \
+    SUBMISSION; use STAGES=DIR, with a directory that is laid out like labs/))
 endif
 endif
 

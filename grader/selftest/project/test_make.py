@@ -186,19 +186,19 @@ class Make(unittest.TestCase):
         self.assertIn("make debug takes no KIT", text)
 
     def test_no_goal_takes_other_code_than_the_submission(self):
-        other = self.folder / "my work"
-        other.mkdir()
-        for goal, remedy in (("submission", "copy your work into labs/"),
-                             ("hunt", "--file FILE"),
-                             ("node-rpc", f"use STAGES={other}"),
-                             ("nodes", f"use STAGES={other}")):
+        for goal, used, remedy in (
+                ("submission", "./labs/", "once your work is in labs/"),
+                ("hunt", "labs", "--file FILE"),
+                ("node-rpc", "labs", "use STAGES=DIR"),
+                (f"{self.folder}/out/node-rpc", "labs", "use STAGES=DIR"),
+                ("bench-rpc", "solution", "use STAGES=DIR")):
+            words = "-n", goal, "PART=election"
             with self.subTest(goal):
-                text = self.make("-n", goal, "PART=election",
-                                 f"SUBMISSION={other}")
-                self.assertNotEqual(self.status, 0)
-                self.assertIn(remedy, text)
-                text = self.make("-n", goal, "PART=election",
-                                 "SUBMISSION=./labs/")
+                for other in self.mine, "~/Ada's work":
+                    text = self.make(*words, f"SUBMISSION={other}")
+                    self.assertNotEqual(self.status, 0)
+                    self.assertIn(remedy, text)
+                text = self.make(*words, f"SUBMISSION={used}")
                 self.assertEqual(self.status, 0, text)
 
     def test_a_submission_that_another_goal_uses_stops_only_packing(self):
