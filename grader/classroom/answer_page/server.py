@@ -6,12 +6,11 @@ import asyncio
 import json
 import pathlib
 import re
-import signal
 import sys
 from typing import Callable
 
 from basics import denied
-from conclave.common import browser, surroundings
+from conclave.common import browser, stop_signals, surroundings
 from conclave.course.course_file import CourseFile
 from conclave.demo.web import Route, Web
 from conclave.reports.bundle import bundle
@@ -42,7 +41,7 @@ def run(results: pathlib.Path, plan: CourseFile, formats: Formats) -> None:
     print(f"{session.count_left()} of "
           f"{len(session.submissions) * len(session.questions)} answers are "
           f"left. Each entry is saved to {session.table_path}.")
-    asyncio.run(_serve(session))
+    stop_signals.serve(lambda stop: _serve(session, stop))
     print(f"\nTo apply the entries to the grades, run:\n  "
           f"{session.report_command}")
 
@@ -77,10 +76,7 @@ def _route(action: Callable[[Json], Json]) -> Route:
     return answer
 
 
-async def _serve(session: Session) -> None:
-    stop = asyncio.Event()
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        asyncio.get_running_loop().add_signal_handler(number, stop.set)
+async def _serve(session: Session, stop: asyncio.Event) -> None:
     actions = (session.state, session.save, session.settle,
                session.clear_total, session.whole_file, session.document)
     web = Web(html, None, routes={("POST", action.__name__): _route(action)

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import contextlib
 import functools
 import pathlib
 import threading
-import time
 
-from ..common import browser
+from ..common import browser, stop_signals
 from ..demo.web import Web
 
 
@@ -31,6 +29,13 @@ def _read(page: pathlib.Path) -> str:
         return "This page was removed. Run the test again to get a new one."
 
 
+async def _show(address: str, stop: asyncio.Event) -> None:
+    print(f"The page is at {address}{browser.tunnel(address)}\n"
+          "Press Ctrl-C to stop.", flush=True)
+    await asyncio.to_thread(browser.open_page, address)
+    await stop.wait()
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="grader/open", description=__doc__)
     parser.add_argument("page", type=pathlib.Path, help="such as a timeline")
@@ -38,10 +43,5 @@ def main() -> int:
     if page.suffix != ".html" or not page.is_file():
         parser.error(f"there is no HTML file {page}")
     address = address_of(page)
-    with contextlib.suppress(KeyboardInterrupt):
-        print(f"The page is at {address}{browser.tunnel(address)}\n"
-              "Press Ctrl-C to stop.", flush=True)
-        browser.open_page(address)
-        while True:
-            time.sleep(1)
+    stop_signals.serve(lambda stop: _show(address, stop))
     return 0

@@ -8,7 +8,6 @@ import json
 import os
 import random
 import re
-import signal
 import threading
 import unittest
 import urllib.error
@@ -22,6 +21,7 @@ from classroom.common.decoded import Formats
 from classroom.common.trouble import Trouble
 from classroom.reports import staff_tables
 from conclave.course.itinerary import Itinerary
+from interrupting import press_ctrl_c_until_exit
 from written_class import (NAMES, RESULTS, TABLE, Tab, WrittenClass,
                            answers_file, cells)
 
@@ -399,7 +399,7 @@ class Accounts(staff_server.Server):
             path.write_text(path.read_text().replace("question_points", "#"))
         self.grade(staff_server.INSTRUCTOR)
 
-        async def enter_one(session):
+        async def enter_one(session, stop):
             state = session.state({})
             question = next(
                 question for question in state["texts"]["questions"]
@@ -513,7 +513,7 @@ class Files(Graded):
         with self.assertRaises(urllib.error.HTTPError) as refused:
             state(f"{origin}/other/")
         refused.exception.close()
-        process.send_signal(signal.SIGINT)
+        press_ctrl_c_until_exit(process)
         self.assertIn(f"--report {RESULTS} --manual {TABLE}",
                       process.stdout.read())
         self.assertEqual(process.wait(), 0)

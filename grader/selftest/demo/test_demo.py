@@ -23,6 +23,7 @@ from conclave.common import ports
 from conclave.demo.cluster import BadFolder, Folder
 from demo_driver import (LIMIT_S, OVER, ROOT, Bare, Demo, Writer,
                          command, environment)
+from interrupting import press_ctrl_c_until_exit
 
 SLOW = 26
 REFERENCE = (ROOT / "solution" / "5-kv").is_dir()
@@ -335,9 +336,7 @@ class Drive(unittest.TestCase):
                 demo = self.demo("--nodes", "3", is_forked=False)
                 demo.type(busy)
                 demo.until(shown)
-                while demo.process.poll() is None:  # by somebody impatient
-                    demo.process.send_signal(signal.SIGINT)
-                    time.sleep(0.01)
+                press_ctrl_c_until_exit(demo.process)
                 self.assertEqual(demo.end(), 0)
                 self.assertNotIn("Traceback", "\n".join(demo.said))
                 self.nothing_runs()

@@ -19,6 +19,7 @@ from conclave.demo.web import Web
 from conclave.learn import programs
 from conclave.learn.page_server import address_of
 from conclave.reports import explanation
+from interrupting import press_ctrl_c_until_exit
 from paths import ROOT
 
 REFUSED = 403, ("To see this page, open the whole address that the running "
@@ -176,7 +177,7 @@ class Pages(InTerminal):
                 address = server.stdout.readline().split()[-1]
                 self.assertEqual(request(address), (200, "the run"))
             finally:
-                server.send_signal(signal.SIGINT)
+                press_ctrl_c_until_exit(server)
         self.assertEqual(server.returncode, 0)
         for path in self.top / "missing.html", __file__:
             done = subprocess.run([*command, path], capture_output=True,

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import random
 import shutil
@@ -17,6 +18,7 @@ from browser import LIMIT_S
 from conclave.bugs import planted
 from conclave.demo.page import live_page
 from conclave.picture import picture
+from interrupting import press_ctrl_c_until_exit
 from packing import workspace
 from paths import ROOT
 from playing import Page, served
@@ -283,6 +285,17 @@ class Playground(unittest.TestCase):
             page.tap("#undo")
             self.assertEqual(self.roles(),
                              ["follower", "candidate", "follower"])
+
+    def test_repeated_ctrl_c_leaves_no_files(self):
+        scratch = self.enterContext(tempfile.TemporaryDirectory())
+        with subprocess.Popen(
+                [sys.executable, "-m", "conclave.playground", "--port", "0"],
+                cwd=self.kit, stdout=subprocess.PIPE, text=True,
+                env={**os.environ, "PYTHONPATH": "grader", "TMPDIR": scratch}
+                ) as server:
+            next(line for line in server.stdout if "Ctrl-C" in line)
+            press_ctrl_c_until_exit(server)
+        self.assertEqual((server.returncode, os.listdir(scratch)), (0, []))
 
     def test_another_tab_erases_no_moves(self):
         page, memories = self.page, self.kit / "build/two-tabs"
