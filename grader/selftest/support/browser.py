@@ -21,6 +21,8 @@ import unittest
 
 NAMES = ("chromium", "chromium-browser", "google-chrome", "chrome")
 LIMIT_S = 120.0
+# The address bar's pages load even without a window, and slow each start.
+_UNUSED_FEATURES = "WebUIOmniboxPopup,WebUIOmniboxAimPopup"
 
 
 def find():
@@ -48,6 +50,7 @@ class Browser:
             ["bash", "-c", script, path, "--headless=new", "--no-sandbox",
              "--disable-gpu", "--no-first-run", "--remote-debugging-pipe",
              "--disable-background-networking", "--disable-component-update",
+             "--disable-extensions", f"--disable-features={_UNUSED_FEATURES}",
              f"--user-data-dir={pathlib.Path(self._folder.name) / 'profile'}",
              f"--window-size={width},{height}", *options, "about:blank"],
             pass_fds=(read, write), stdout=subprocess.DEVNULL,

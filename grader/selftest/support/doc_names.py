@@ -50,7 +50,8 @@ class Names:
         for name in names:
             self._paths |= {one.as_posix()
                             for one in pathlib.PurePosixPath(name).parents}
-        self._last = {path.rpartition("/")[2] for path in self._paths}
+        self._endings = {path.split("/", count)[-1] for path in self._paths
+                         for count in range(path.count("/") + 1)}
         sources = {name: (root / name).read_text(errors="replace")
                    for name in names
                    if name.endswith((".py", ".c", ".h", ".mk", ".js", ".in"))
@@ -89,8 +90,7 @@ class Names:
         if "*" in word:
             return any(fnmatch.fnmatchcase("/" + path, "*/" + word)
                        for path in self._paths)
-        return word in self._last or word in self._paths or any(
-            path.endswith("/" + word) for path in self._paths) \
+        return word in self._endings \
             or re.search(rf"[\"'/]{re.escape(word)}[\"']",
                          self._code) is not None  # what a program writes
 

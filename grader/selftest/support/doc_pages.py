@@ -10,12 +10,9 @@ three blanks explains it.
 
 from __future__ import annotations
 
-import ast
-import io
 import os
 import pathlib
 import re
-import tokenize
 from typing import Iterator, NamedTuple
 
 # What begins a command: a program of ours, or one that people have.
@@ -31,6 +28,12 @@ _SET = re.compile(r"(?:[A-Z][A-Z_]*=\S* )*")
 _OURS = re.compile(r"(?:grader|build/\w+)/[\w/.-]*\w")
 _EXPLAINED = re.compile(r"\s+# .*| {3,}\S.*")
 _C_COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
+# Other strings are matched only to skip them. tokenize is ten times slower.
+_PYTHON_TEXT = re.compile("|".join((
+    r"(?P<comment>#[^\n]*)",
+    r'(?:\A|(?<=:\n) *|^)r?"""(?P<docstring>(?:\\.|.)*?)"""',
+    r"""(?P<quote>\'{3}|"{3}|['"])(?:\\.|.)*?(?P=quote)""")),
+    re.DOTALL | re.MULTILINE)
 
 
 class Text(NamedTuple):
@@ -134,12 +137,6 @@ def prose(root: pathlib.Path) -> Iterator[Text]:
 
 def _of_python(name: str, text: str) -> Iterator[Text]:
     """Comments and docstrings."""
-    for token in tokenize.generate_tokens(io.StringIO(text).readline):
-        if token.type == tokenize.COMMENT:
-            yield Text(name, token.start[0], token.string)
-    for node in ast.walk(ast.parse(text)):
-        if isinstance(node, (ast.Module, ast.FunctionDef, ast.ClassDef,
-                             ast.AsyncFunctionDef)) \
-                and ast.get_docstring(node, clean=False):
-            yield Text(name, node.body[0].lineno,
-                       str(ast.get_docstring(node, clean=False)))
+    for found in _PYTHON_TEXT.finditer(text):
+        if prose := found["comment"] or found["docstring"]:
+            yield Text(name, text.count("\n", 0, found.start()) + 1, prose)
