@@ -10,6 +10,7 @@ three blanks explains it.
 
 from __future__ import annotations
 
+import ast
 import os
 import pathlib
 import re
@@ -28,12 +29,10 @@ _SET = re.compile(r"(?:[A-Z][A-Z_]*=\S* )*")
 _OURS = re.compile(r"(?:grader|build/\w+)/[\w/.-]*\w")
 _EXPLAINED = re.compile(r"\s+# .*| {3,}\S.*")
 _C_COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
-# Other strings are matched only to skip them. tokenize is ten times slower.
-_PYTHON_TEXT = re.compile("|".join((
-    r"(?P<comment>#[^\n]*)",
-    r'(?:\A|(?<=:\n) *|^)r?"""(?P<docstring>(?:\\.|.)*?)"""',
-    r"""(?P<quote>\'{3}|"{3}|['"])(?:\\.|.)*?(?P=quote)""")),
-    re.DOTALL | re.MULTILINE)
+# Strings are matched only to skip them. tokenize is much slower.
+_PYTHON_COMMENT = re.compile(
+    r"""(?P<comment>#[^\n]*)|(?P<quote>'{3}|"{3}|['"])(?:\\.|.)*?(?P=quote)""",
+    re.DOTALL)
 
 
 class Text(NamedTuple):
@@ -137,6 +136,12 @@ def prose(root: pathlib.Path) -> Iterator[Text]:
 
 def _of_python(name: str, text: str) -> Iterator[Text]:
     """Comments and docstrings."""
-    for found in _PYTHON_TEXT.finditer(text):
-        if prose := found["comment"] or found["docstring"]:
-            yield Text(name, text.count("\n", 0, found.start()) + 1, prose)
+    for found in _PYTHON_COMMENT.finditer(text):
+        if found["comment"]:
+            yield Text(name, text.count("\n", 0, found.start()) + 1, found[0])
+    for node in ast.walk(ast.parse(text)):
+        if isinstance(node, (ast.Module, ast.FunctionDef, ast.ClassDef,
+                             ast.AsyncFunctionDef)) \
+                and ast.get_docstring(node, clean=False):
+            yield Text(name, node.body[0].lineno,
+                       str(ast.get_docstring(node, clean=False)))
