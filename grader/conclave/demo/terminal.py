@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import codecs
+import contextlib
 import os
 import re
 import shutil
@@ -265,4 +266,5 @@ class Screen(Front):
         if self._is_open:
             self._is_open = False
             self._put("\x1b[?25h" + _NORMAL)
-            termios.tcsetattr(0, termios.TCSADRAIN, self._was)
+            with contextlib.suppress(termios.error):  # The terminal was closed.
+                termios.tcsetattr(0, termios.TCSADRAIN, self._was)

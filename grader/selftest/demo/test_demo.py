@@ -20,7 +20,7 @@ import time
 import unittest
 
 from conclave.common import ports
-from conclave.demo.cluster import BadFolder, Folder
+from conclave.demo.cluster import PROGRAMS, BadFolder, Folder
 from demo_driver import (LIMIT_S, OVER, ROOT, Bare, Demo, Writer,
                          command, environment)
 from interrupting import press_ctrl_c_until_exit
@@ -343,6 +343,23 @@ class Drive(unittest.TestCase):
 
     def test_a_quit_signal_leaves_the_terminal_as_it_was(self):
         self.on_terminal(80, 24, end=signal.SIGQUIT)  # it sends that
+
+    def test_a_closed_terminal_ends_it_clean(self):
+        ours, theirs = pty.openpty()
+        termios.tcsetwinsize(theirs, (24, 80))
+        child = subprocess.Popen(
+            command(self.data, "--nodes", "1"), cwd=ROOT,
+            env=environment(TERM="xterm", COLUMNS="80", LINES="24"),
+            preexec_fn=lambda: os.login_tty(theirs))
+        self.addCleanup(child.kill)
+        os.close(theirs)
+        with open(ours, "rb", buffering=0) as terminal:
+            text = b""
+            while b"lists the" not in text:
+                text += terminal.read(65536)
+        self.assertEqual(child.wait(LIMIT_S), 0)
+        self.assertFalse((self.data / PROGRAMS).exists())
+        self.nothing_runs()
 
     @unittest.skipUnless(sys.platform.startswith("linux"),
                          "only Linux signals a process when its parent exits")
