@@ -10,7 +10,7 @@ _USUAL = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 def serve(server: Callable[[asyncio.Event], Awaitable[None]]) -> None:
     """Runs a server, which returns once its event is set. Ctrl-C, `kill` and
-    a closed terminal set it."""
+    a closed terminal set it, and are ignored afterwards."""
     async def run() -> None:
         stop = asyncio.Event()
         with handled(dict.fromkeys(_USUAL, stop.set)):
@@ -29,14 +29,16 @@ def handled(actions: Mapping[signal.Signals, Callable[[], object]]
     restores the default action.
     """
     loop = asyncio.get_running_loop()
-    # While the loop has any handler, every signal wakes it.
+    # SIGURG is unused, but any handler of the loop's lets all signals wake it.
     loop.add_signal_handler(signal.SIGURG, lambda: None)
 
     def handle(number: int, _frame: object) -> None:
         loop.call_soon_threadsafe(actions[signal.Signals(number)])
 
+    is_under_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
     for number in actions:
-        signal.signal(number, handle)
+        if not (number == signal.SIGHUP and is_under_nohup):
+            signal.signal(number, handle)
     try:
         yield
     finally:

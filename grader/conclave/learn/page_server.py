@@ -32,7 +32,9 @@ def _read(page: pathlib.Path) -> str:
 async def _show(address: str, stop: asyncio.Event) -> None:
     print(f"The page is at {address}{browser.tunnel(address)}\n"
           "Press Ctrl-C to stop.", flush=True)
-    await asyncio.to_thread(browser.open_page, address)
+    # Ctrl-C need not wait for the browser to start.
+    threading.Thread(target=browser.open_page, args=(address,),
+                     daemon=True).start()
     await stop.wait()
 
 
