@@ -16,7 +16,8 @@ from basics import git
 from packing import workspace
 
 SLOW = 10
-AUTHOR = "-c", "user.name=A", "-c", "user.email=a@example.org"
+AUTHOR = ("-c", "user.name=A", "-c", "user.email=a@example.org",
+          "-c", "commit.gpgsign=false")
 
 
 def temporary(add_cleanup):

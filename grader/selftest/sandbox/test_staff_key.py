@@ -107,7 +107,8 @@ class Key(unittest.TestCase):
                                     ("ann bob", USERS, 1),
                                     ("tas sam", USERS, 0)):
             secret = self.top / f"{names} {group}"
-            secret.touch(0o640)
+            secret.touch()
+            secret.chmod(0o640)
             os.chown(secret, 0, group)
             notes = existing_access.protect_secret(secret, self.staff(names))
             self.assertEqual(len(notes), count, names)
